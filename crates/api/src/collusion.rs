@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jurat_trust::{
-    FederationId, Outcome, Parameter, Policy, ProposalStatus, ProposalView, Proposals, Registry, Status,
+    FederationId, Outcome, Parameter, Policy, ProposalStatus, Proposals, Registry, Status, view::ProposalView,
 };
 use serde::{Deserialize, Serialize};
 

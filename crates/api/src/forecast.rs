@@ -1,6 +1,6 @@
 //! The periods in which the registry refuses deals, as JSON.
 
-use jurat_trust::{Bar, FederationId};
+use jurat_trust::{FederationId, collusion::Bar};
 use serde::{Deserialize, Serialize};
 
 use crate::time::rfc3339;

@@ -1,6 +1,6 @@
 //! Entries that a node does not serve.
 
-use jurat_log::{Cause, LeafIndex, Redaction};
+use jurat_log::{LeafIndex, Redaction, redaction::Cause};
 use serde::{Deserialize, Serialize};
 
 use crate::log_json::Found;

@@ -18,7 +18,7 @@ use hyper::{
     header,
 };
 use jurat_gossip::GetFailure;
-use jurat_log::{TileCoord, TileKind, redacted_path};
+use jurat_log::{TileCoord, TileKind, redaction::redacted_path};
 use tokio::{
     sync::Semaphore,
     time::{Instant, timeout, timeout_at},

@@ -6,7 +6,10 @@ use std::fmt;
 
 use jurat_bulletin::{Rules, WorkRules};
 use jurat_crypto::{Digest, KeyName, KeyUse, NetworkId, Seed, SignatureType, VerifyingKey, Vkey};
-use jurat_log::{CouncilMember, Origin, Policy, PolicyError, PolicyWord};
+use jurat_log::{
+    Origin, Policy,
+    policy::{CouncilMember, PolicyError, PolicyWord},
+};
 use jurat_pbft::{Council, CouncilError, Epoch, MAX_MEMBERS, ReplicaId, quorum};
 use jurat_trust::{FederationId, Registry, RulesVersion, WriterPolicy};
 use serde::{Deserialize, Serialize};

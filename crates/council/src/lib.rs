@@ -10,8 +10,8 @@ mod genesis;
 mod history;
 pub mod layout;
 mod newcomer;
-mod recorder;
 mod refusal;
+pub mod standing;
 
 pub use accusation::judge_evidence;
 pub use change::rejoin::{MAX_REJOINS, Rejoin, voting_key};
@@ -25,5 +25,4 @@ pub use history::{
 pub use jurat_trust::RulesVersion;
 pub use layout::LayoutError;
 pub use newcomer::{AddressError, HttpUrl, Newcomer, NewcomerError, PeerAddress};
-pub use recorder::{Earlier, Recorder, standing_in, standing_subject};
 pub use refusal::{OrderRefusal, judge_attestation, judge_subjects};

@@ -11,7 +11,7 @@ use std::{
 
 use jurat_crypto::Digest;
 use jurat_member::{Core, Denial, Door, Event, Frame};
-use jurat_store::{DataDir, Patience};
+use jurat_store::{DataDir, WriteMonitor};
 use tokio::time::Instant;
 use tracing::{info, warn};
 
@@ -24,7 +24,7 @@ const MEASURE_INTERVAL: Duration = Duration::from_millis(20);
 #[derive(Debug)]
 pub struct Entrance {
     data: PathBuf,
-    pub(crate) patience: Arc<Patience>,
+    pub(crate) patience: Arc<WriteMonitor>,
     state: Mutex<State>,
     /// True while the node orders nothing, for lack of room.
     is_paused: AtomicBool,
@@ -59,7 +59,7 @@ impl Entrance {
         };
         Self {
             data: dir.path().into(),
-            patience: dir.patience(),
+            patience: dir.write_monitor(),
             state: Mutex::new(state),
             is_paused: AtomicBool::new(false),
             under_way: AtomicU64::new(0),

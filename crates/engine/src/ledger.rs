@@ -14,7 +14,7 @@ use jurat_exchange::LedgerError;
 use jurat_log::{InclusionProof, LeafIndex, SearchTerm, SubjectRoot, TreeSize, UnixMillis};
 use jurat_member::{Appended, CheckedEntry, Core, Ledger, MAX_DERIVED_ENTRIES, StateToStore};
 use jurat_store::{Batch, FlushPlan, LogEntry, LogError, LogReader, LogStore};
-use jurat_trust::{KeyBytes, Notice, Revision};
+use jurat_trust::{KeyBytes, Revision, RevocationNotice};
 
 use crate::replication::Replication;
 
@@ -251,7 +251,7 @@ impl Ledger for StoredLedger {
         true
     }
 
-    fn self_revocation(&self, key: &KeyBytes) -> Result<Option<Notice>, LedgerError> {
+    fn self_revocation(&self, key: &KeyBytes) -> Result<Option<RevocationNotice>, LedgerError> {
         self.reader.self_revocation(key).map_err(ledger_error)
     }
 

@@ -8,7 +8,7 @@ use std::sync::{
 use jurat_codec::EntryBytes;
 use jurat_crypto::{Digest, Hashcash as _, TapeHash, leading_zero_bits};
 use jurat_member::{Denial, Door, Screened};
-use jurat_trust::{Payer, WriterMode, stamp_preimage};
+use jurat_trust::{WriterMode, quota::QuotaAccount, stamp_preimage};
 use tokio::time::Instant;
 
 use crate::{Handle, Stopping, disk_space::DiskSpace, ledger::starts_of, unix_millis};
@@ -51,7 +51,8 @@ fn size_of<'a>(entries: impl IntoIterator<Item = &'a EntryBytes>) -> u64 {
 }
 
 fn of_strangers(entries: &[EntryBytes], verdicts: &[Screened]) -> u64 {
-    let theirs = entries.iter().zip(verdicts).filter(|(_, verdict)| **verdict == Ok(Some(Payer::Strangers)));
+    let theirs =
+        entries.iter().zip(verdicts).filter(|(_, verdict)| **verdict == Ok(Some(QuotaAccount::Strangers)));
     size_of(theirs.map(|(entry, _)| entry))
 }
 
@@ -67,8 +68,8 @@ impl Handle {
 
         let (entries, mut verdicts) = self.find_payers(&door, entries).await?;
         for verdict in &mut verdicts {
-            if let (Ok(_), Some(denial @ Denial::DiskFull)) | (Ok(Some(Payer::Strangers)), Some(denial)) =
-                (&*verdict, &shortage)
+            if let (Ok(_), Some(denial @ Denial::DiskFull))
+            | (Ok(Some(QuotaAccount::Strangers)), Some(denial)) = (&*verdict, &shortage)
             {
                 *verdict = Err(denial.clone());
             }
@@ -106,8 +107,8 @@ impl Handle {
             return Ok(under_way);
         }
 
-        let taken = door.taken(Payer::Strangers, unix_millis()) + ahead;
-        let price = price(door.payers().allowance(Payer::Strangers), taken, bytes);
+        let taken = door.taken(QuotaAccount::Strangers, unix_millis()) + ahead;
+        let price = price(door.payers().allowance(QuotaAccount::Strangers), taken, bytes);
         if paid < price { Err(Denial::Unpaid(price)) } else { Ok(under_way) }
     }
 

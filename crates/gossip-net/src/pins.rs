@@ -1,6 +1,6 @@
 //! The bytes of frames. `jurat-exchange` pins each variant of `SpreadMessage`.
 
-use jurat_gossip::{ActionCode, Greeting, NodeMessage, SpreadMessage};
+use jurat_gossip::{ActionCode, NodeMessage, SpreadMessage, node::Greeting};
 use jurat_pins::{check_enum, digest, key};
 
 #[test]

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use jurat_bulletin::{MAX_CONTENT_BYTES, MAX_SIGNED_TEXT_BYTES};
-use jurat_gossip::{MAX_ACTION_BYTES, MAX_TEXT_BYTES};
+use jurat_gossip::node::{MAX_ACTION_BYTES, MAX_TEXT_BYTES};
 use jurat_gossip_net::{
     Action, ActionCode, Application, Bulletin, Effort, Handle, Host, Node, SealedText, Topic,
 };

@@ -4,7 +4,7 @@ use alloc::string::String;
 
 use jurat_log::{Checkpoint, Note, TreeSize, UnixMillis};
 
-use crate::{Peer, SyncTimes, sync_times::MAX_RETRY_AFTER_SECONDS};
+use crate::{SyncTimes, peers::Peer, sync_times::MAX_RETRY_AFTER_SECONDS};
 
 /// Maximum length of a stored failure description, in bytes.
 const MAX_ERROR_BYTES: usize = 512;

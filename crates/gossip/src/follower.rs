@@ -22,9 +22,10 @@ use alloc::{
 use jurat_log::{Checkpoint, EMPTY_ROOT, ForkEvidence, MAX_NOTE_BYTES, Note, Origin, TreeSize, UnixMillis};
 
 use crate::{
-    FollowCounts, FollowOutput, GetFailure, Judge, MAX_FOLLOWED_SOURCES, Peer, RequestId, SourceFailure,
+    FollowCounts, FollowOutput, GetFailure, Judge, MAX_FOLLOWED_SOURCES, RequestId, SourceFailure,
     SourceState, Supplier, SyncTimes,
     followed_source::{FollowedSource, Offer, Standing},
+    peers::Peer,
 };
 use job::{Job, Run};
 
@@ -146,7 +147,7 @@ impl Follower {
     }
 
     /// Ends the rest of a source that has failed, because the caller has reached it in another way.
-    pub fn end_rest(&mut self, source: usize) {
+    pub fn end_backoff(&mut self, source: usize) {
         if let Some(source) = self.sources.get_mut(source).filter(|source| source.state.failures > 0) {
             source.state.due = None;
         }

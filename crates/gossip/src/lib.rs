@@ -15,16 +15,17 @@ mod follower;
 mod judge;
 mod manifest;
 #[cfg(feature = "node")]
-mod node;
+pub mod node;
 mod peer;
 mod peer_file;
 mod peer_store;
+pub mod peers;
 mod quota;
 mod reading;
-mod reconcile;
+pub mod reconcile;
 #[cfg(feature = "simulator")]
-mod simulator;
-mod spread;
+pub mod simulator;
+pub mod spread;
 mod sync_times;
 
 pub use address::{Address, AddressError, MAX_ADDRESS_BYTES, Transport};
@@ -37,29 +38,21 @@ pub use follow::{
 pub use followed_source::{SourceFailure, SourceState};
 pub use follower::{Follower, StoredCheckpointError};
 pub use judge::Judge;
-pub use manifest::{BootstrapManifest, MAX_MANIFEST_PEERS, MAX_MANIFEST_SECONDS, ManifestError};
 #[cfg(feature = "node")]
+#[doc(inline)]
 pub use node::{
-    Action, ActionCode, Application, Beacon, Carry, Company, Dial, Greeting, MAX_ACTION_BYTES, MAX_HOPS,
-    MAX_KNOWN_NODES, MAX_OUTGOING, MAX_REMEMBERED_MESSAGES, MAX_TEXT_BYTES, MAX_UNSTAMPED,
-    MAX_WAITING_MESSAGES, MAX_WANTED_TOPICS, MESSAGE_SECONDS, Moment, Node, NodeCounts, NodeEffects,
-    NodeMessage, NodeSettings, NotABeacon, PublishError, RecordName, SealedText, SendError,
+    Action, ActionCode, Application, Carry, Company, Dial, Moment, Node, NodeCounts, NodeEffects,
+    NodeMessage, NodeSettings, PublishError, RecordName, SealedText, SendError,
 };
-pub use peer::{
-    Bucket, Failure, MAX_PEER_ERROR_BYTES, Peer, PeerKey, Role, Source, Success, UNHEALTHY_FAILURES,
-};
-pub use peer_file::{MAX_PEER_FILE_BYTES, PeerFileError};
-pub use peer_store::{Added, MAX_PEERS, PeerStore, PeersFull, Reach};
 pub use quota::{OverQuota, Quota, QuotaLimits};
+#[doc(inline)]
 pub use reconcile::{
-    Answer, Difference, Initiator, MAX_RECONCILED, MAX_SYMBOLS_SENT, MAX_WANTED, Progress, ReconcileError,
-    ReconcileMessage, ReconcileSalt, Responder, SYMBOL_BYTES, ShortId, SketchBytes, SymbolBytes,
+    Answer, Difference, Initiator, Progress, ReconcileError, ReconcileMessage, ReconcileSalt, Responder,
+    ShortId,
 };
 #[cfg(feature = "simulator")]
-pub use simulator::{NotDelivered, Outcome, Simulation, SimulationSetup, Situation, Spread, Traffic, Ways};
-pub use spread::{
-    BodyTooLarge, HELD_MILLIS, MAX_ANNOUNCED, MAX_HELD, MAX_HELD_BYTES, MAX_MISSING, MAX_MISSING_OF_ONE,
-    MAX_SEEN, MAX_SHUFFLED, MAX_SPREAD_BYTES, MAX_UNCHECKED, MAX_UNCHECKED_OF_ONE, SUMMARY_PARTS,
-    SpreadCounts, SpreadId, SpreadMessage, SpreadOutput, Spreader, ViewSize,
-};
+#[doc(inline)]
+pub use simulator::{Simulation, SimulationSetup};
+#[doc(inline)]
+pub use spread::{BodyTooLarge, SpreadCounts, SpreadId, SpreadMessage, SpreadOutput, Spreader, ViewSize};
 pub use sync_times::SyncTimes;

@@ -16,7 +16,7 @@ use alloc::{format, string::String, vec::Vec};
 use jurat_crypto::{KeyName, NetworkId, SigningKey, Vkey};
 use jurat_log::{Note, NoteError, NoteText, NoteVerifyError, UnixMillis, UnixSeconds};
 
-use crate::{Address, Role, Transport};
+use crate::{Address, Transport, peers::Role};
 
 /// Maximum number of peers in a manifest.
 pub const MAX_MANIFEST_PEERS: usize = 100;
@@ -221,7 +221,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::{Bucket, PeerKey, PeerStore, Source};
+    use crate::peers::{Bucket, PeerKey, PeerStore, Source};
 
     const ISSUED: u64 = 1_700_000_000;
     const UNTIL: u64 = ISSUED + 30 * 86_400;

@@ -9,8 +9,12 @@ use alloc::{format, string::String, vec::Vec};
 use jurat_crypto::Digest;
 use serde::{Deserialize, Serialize};
 
-use crate::peer_store::MAX_RUNTIME_PEERS;
-use crate::{Address, Bucket, MAX_PEERS, Peer, PeerKey, PeerStore, peer::MAX_PEER_ERROR_BYTES};
+use crate::{
+    Address,
+    peer::MAX_PEER_ERROR_BYTES,
+    peer_store::MAX_RUNTIME_PEERS,
+    peers::{Bucket, MAX_PEERS, Peer, PeerKey, PeerStore},
+};
 
 /// The largest peer file: [`MAX_PEERS`] entries with the longest addresses and errors fit.
 pub const MAX_PEER_FILE_BYTES: usize = 32 << 20;
@@ -126,7 +130,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::{Failure, Role, Source, Success};
+    use crate::peers::{Failure, Role, Source, Success};
 
     fn store() -> PeerStore {
         let mut store = PeerStore::new();

@@ -8,7 +8,10 @@ use core::cmp::Reverse;
 
 use jurat_log::UnixMillis;
 
-use crate::{Address, BootstrapManifest, Bucket, Failure, Peer, PeerKey, Role, Source, Success, Transport};
+use crate::{
+    Address, Transport,
+    peers::{BootstrapManifest, Bucket, Failure, Peer, PeerKey, Role, Source, Success},
+};
 
 /// Maximum number of entries in a store.
 pub const MAX_PEERS: usize = 10_000;
@@ -298,7 +301,7 @@ mod tests {
         assert_eq!(store.len(), MAX_PEERS);
     }
 
-    const UNHEALTHY: u32 = crate::UNHEALTHY_FAILURES;
+    const UNHEALTHY: u32 = crate::peers::UNHEALTHY_FAILURES;
 
     #[test]
     fn due_peers_come_in_the_order_of_the_rules() {

@@ -4,10 +4,13 @@
 
 use jurat_crypto::{Digest, KeyName, NetworkId, SignatureType, SigningKey, Vkey};
 use jurat_gossip::{
-    Address, BootstrapManifest, Bucket, Failure, FollowOutput, Follower, MAX_ADDRESS_BYTES,
-    MAX_FOLLOWED_SOURCES, MAX_HELD, MAX_HELD_BYTES, MAX_MANIFEST_PEERS, MAX_MANIFEST_SECONDS, MAX_MISSING,
-    MAX_MISSING_OF_ONE, MAX_PEER_ERROR_BYTES, MAX_PEERS, MAX_SPREAD_BYTES, PeerKey, PeerStore, Role, Source,
-    SpreadId, SpreadMessage, Spreader, SyncTimes, ViewSize,
+    Address, FollowOutput, Follower, MAX_ADDRESS_BYTES, MAX_FOLLOWED_SOURCES, SpreadId, SpreadMessage,
+    Spreader, SyncTimes, ViewSize,
+    peers::{
+        BootstrapManifest, Bucket, Failure, MAX_MANIFEST_PEERS, MAX_MANIFEST_SECONDS, MAX_PEER_ERROR_BYTES,
+        MAX_PEERS, PeerKey, PeerStore, Role, Source,
+    },
+    spread::{MAX_HELD, MAX_HELD_BYTES, MAX_MISSING, MAX_MISSING_OF_ONE, MAX_SPREAD_BYTES},
 };
 use jurat_log::{Origin, Policy, UnixMillis, UnixSeconds};
 

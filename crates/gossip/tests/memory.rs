@@ -2,8 +2,9 @@
 //! README.
 
 use jurat_gossip::{
-    Address, Bucket, Failure, MAX_ANNOUNCED, MAX_PEERS, MAX_SEEN, MAX_SHUFFLED, PeerKey, PeerStore, Role,
-    Source, SpreadId, SpreadMessage, SpreadOutput, Spreader, ViewSize,
+    Address, SpreadId, SpreadMessage, SpreadOutput, Spreader, ViewSize,
+    peers::{Bucket, Failure, MAX_PEERS, PeerKey, PeerStore, Role, Source},
+    spread::{MAX_ANNOUNCED, MAX_SEEN, MAX_SHUFFLED},
 };
 use jurat_log::UnixMillis;
 

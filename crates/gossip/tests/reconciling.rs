@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 
 use jurat_crypto::Digest;
 use jurat_gossip::{
-    Answer, Difference, Initiator, MAX_RECONCILED, MAX_SYMBOLS_SENT, MAX_WANTED, Progress, ReconcileError,
-    ReconcileMessage, ReconcileSalt, Responder, SYMBOL_BYTES,
+    Answer, Difference, Initiator, Progress, ReconcileError, ReconcileMessage, ReconcileSalt, Responder,
+    reconcile::{MAX_RECONCILED, MAX_SYMBOLS_SENT, MAX_WANTED, SYMBOL_BYTES},
 };
 use proptest::prelude::*;
 

@@ -4,9 +4,12 @@
 use std::sync::Arc;
 
 use jurat_gossip::{
-    HELD_MILLIS, MAX_ANNOUNCED, MAX_MISSING_OF_ONE, MAX_SHUFFLED, MAX_SPREAD_BYTES, MAX_UNCHECKED,
-    MAX_UNCHECKED_OF_ONE, SUMMARY_PARTS, Simulation, SimulationSetup, Situation, SpreadId, SpreadMessage,
-    SpreadOutput, Spreader, ViewSize,
+    Simulation, SimulationSetup, SpreadId, SpreadMessage, SpreadOutput, Spreader, ViewSize,
+    simulator::Situation,
+    spread::{
+        HELD_MILLIS, MAX_ANNOUNCED, MAX_MISSING_OF_ONE, MAX_SHUFFLED, MAX_SPREAD_BYTES, MAX_UNCHECKED,
+        MAX_UNCHECKED_OF_ONE, SUMMARY_PARTS,
+    },
 };
 use proptest::prelude::*;
 

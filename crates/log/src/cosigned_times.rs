@@ -5,7 +5,7 @@ use alloc::{
     vec::Vec,
 };
 
-use crate::{BatchStamp, Endorsement, Policy, UnixMillis, UnixSeconds, council_faults};
+use crate::{BatchStamp, Endorsement, Policy, UnixMillis, UnixSeconds, policy::council_faults};
 
 /// Time by which a batch may be dated ahead of the clock of an honest member that votes for it, in milliseconds.
 pub const MAX_BATCH_LEAD: u64 = 30_000;

@@ -7,7 +7,7 @@ use jurat_crypto::{KeyName, Vkey};
 
 use crate::{
     BatchStamp, Checkpoint, CheckpointError, LogKey, Note, NoteKey, NoteSignature, Origin, Policy,
-    UnixMillis, UnixSeconds, council_quorum, note_key::LineKey as _,
+    UnixMillis, UnixSeconds, note_key::LineKey as _, policy::council_quorum,
 };
 
 /// A checkpoint that a policy accepts, with its signers.

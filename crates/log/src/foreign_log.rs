@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use jurat_crypto::KeyName;
 
-use crate::{EndorsementError, Note, Origin, Policy, PolicyWord, log_key::LogKey};
+use crate::{EndorsementError, Note, Origin, Policy, log_key::LogKey, policy::PolicyWord};
 
 /// One key of such a log. It is never a council member's, so it proves nothing about extension lines.
 #[derive(Clone, Debug)]

@@ -29,11 +29,11 @@ mod inclusion_batch;
 mod json;
 mod log_key;
 mod log_reader;
-mod lookup;
+pub mod lookup;
 #[cfg(feature = "ml-dsa")]
 mod ml_dsa_cosignature;
 mod nodes;
-pub mod note;
+mod note;
 mod note_key;
 mod note_signature;
 mod plain;
@@ -42,7 +42,7 @@ mod policy_text;
 mod proof;
 mod quorum;
 mod receipt;
-mod redaction;
+pub mod redaction;
 mod right_edge;
 mod saved_text;
 mod search_term;
@@ -63,13 +63,12 @@ mod tile_coord;
 mod tiled_nodes;
 mod time;
 mod tombstone;
-pub mod tree;
+mod tree;
 mod verify;
 pub mod witness;
 mod witness_answer;
 mod witness_client;
 
-pub use add_checkpoint::{AddCheckpoint, AddCheckpointError, MAX_ADD_CHECKPOINT_BYTES};
 pub use attestation::{Attestation, AttestationError};
 pub use attestation_view::AttestationView;
 pub use attribution::{WITHDRAWAL_TYPE, fingerprint, key_and_payload, withdrawal_subject};
@@ -94,7 +93,6 @@ pub use json::check_nesting;
 pub use json::{JsonError, JsonProblem};
 pub use log_key::LogKey;
 pub use log_reader::{BundleItem, Fetch, LogReader, ReadError};
-pub use lookup::{LOOKUP_RUN, LookupRun, MAX_LOOKUP_BYTES, looked_up, lookup_path};
 #[cfg(feature = "ml-dsa")]
 pub use ml_dsa_cosignature::MlDsaCosignature;
 pub use nodes::{Nodes, tree_root};
@@ -104,19 +102,13 @@ pub use note::{
 };
 pub use note_key::NoteKey;
 pub use note_signature::{MAX_SIGNATURE_LINE_BYTES, NoteSignature, SignatureLineError};
-pub use plain::{is_inside, plain_cosignatures, plain_text};
-pub use policy::{
-    CouncilMember, CouncilWeakness, MAX_POLICY_ITEMS, Policy, PolicyDraft, PolicyError, PolicyLog,
-    PolicyMlDsaLog, PolicyWitness, PolicyWord, Threshold,
-};
-pub use policy_text::{MAX_POLICY_BYTES, PolicyLineError, PolicyTextError};
+#[doc(inline)]
+pub use policy::Policy;
+pub use policy_text::{MAX_POLICY_BYTES, PolicyTextError};
 pub use proof::{ProofError, ProveError};
-pub use quorum::{council_faults, council_quorum};
 pub use receipt::{MAX_RECEIPT_BYTES, Receipt, ReceiptError};
-pub use redaction::{
-    Cause, Erasure, MAX_REASON_BYTES, Redaction, bundle_items, bundle_widths, first_redaction, is_reason,
-    item_hash, may_have_redactions, redacted_path, rewrite_bundle,
-};
+#[doc(inline)]
+pub use redaction::{Erasure, Redaction};
 pub use right_edge::{ResumeError, RightEdge};
 pub use saved_text::{EncodingError, check_utf16, decode_text, read_saved_text, restore_text};
 pub use search_term::SearchTerm;
@@ -126,26 +118,18 @@ pub use statement::{
     MAX_STATEMENT_NESTING, STATEMENT_PAYLOAD_TYPE, Statement, StatementError, Subject, validate_attestation,
 };
 pub use statement_outline::StatementOutline;
-pub use subject_batch::SubjectBatch;
-pub use subject_map::{SubjectMap, SubjectNodes, SubjectNodesMut, SubjectRoot};
-pub use subject_node::SubjectNode;
+pub use subject_map::{SubjectMap, SubjectRoot};
 pub use subject_proof::{MAX_SUBJECT_PROOF_BYTES, SubjectEntries, SubjectProof, SubjectProofError};
-pub use subject_trie::{
-    MissingRows, SubjectRow, SubjectRows, SubjectTop, SubjectTrie, TrieNode, prove_subject,
-};
 pub use subtree::{Subtree, SubtreeError, SubtreeNodes};
 pub use tile::{ExpandedTile, Tile, TileDataError};
 pub use tile_coord::{TILE_WIDTH, TileCoord, TileError, TileKind};
 pub use tiled_nodes::{TiledNodes, TiledNodesError};
 pub use time::{TimeTooLarge, UnixMillis, UnixSeconds};
-pub use tombstone::{MAX_TOMBSTONES, Tombstone, is_erasable};
+pub use tombstone::Tombstone;
 pub use tree::{MissingNode, Tree};
 pub use verify::{
     Check, Failed, Verified, VerifiedLeaf, VerifiedSubject, verify_leaf, verify_receipt, verify_subject,
 };
 pub use verify::{verify_leaf_with, verify_receipt_with};
-pub use witness::{
-    CompareAndStore, Cosignatures, Cosigned, PendingCosignature, RecordError, Refusal, Stored, Witness,
-};
-pub use witness_answer::{WitnessAnswer, WitnessAnswerError};
-pub use witness_client::{Form, NotCosigned, WitnessClient, join_plain, member_urls, plain_checkpoint_path};
+#[doc(inline)]
+pub use witness::Witness;

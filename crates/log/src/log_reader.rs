@@ -199,7 +199,7 @@ impl<F: Fetch> LogReader<F> {
     /// Reads and verifies the entries of a bundle, counted from 0.
     ///
     /// A council's log has a placeholder for each erased or withheld entry. Such a bundle is read from its
-    /// [other path](crate::redacted_path), and each erasure is checked against the log.
+    /// [other path](crate::redaction::redacted_path), and each erasure is checked against the log.
     pub fn entries(&self, bundle: u64) -> Result<Vec<BundleItem>, ReadError<F::Error>> {
         let served = self.read_bundle(bundle, |fetch, coord| {
             match read(fetch, coord, BUNDLE_BYTES, TileCoord::path) {

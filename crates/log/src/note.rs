@@ -10,10 +10,7 @@ use core::{fmt, ptr, str};
 
 use jurat_crypto::{KeyName, SignatureType, SigningKey, Vkey};
 
-pub use crate::{
-    Checkpoint, CheckpointError, Cosignature, NoteKey, NoteSignature, Origin, SignatureLineError,
-};
-use crate::{UnixSeconds, note_key::LineKey, text::ascii_control};
+use crate::{NoteSignature, SignatureLineError, UnixSeconds, note_key::LineKey, text::ascii_control};
 
 /// Maximum size of a note, in bytes: room for the longest text and a hundred of the longest lines in use
 /// (ML-DSA-44 under a name of 255 bytes, 3.5 KiB each).

@@ -5,15 +5,15 @@ use core::fmt;
 
 use jurat_crypto::{KeyName, SignatureType, Vkey};
 
-pub use crate::{
-    Cosigner, Endorsement, EndorsementError, MAX_POLICY_BYTES, PolicyLineError, PolicyTextError,
-    council_faults, council_quorum,
-};
 use crate::{
     NoteKey, Origin,
     foreign_log::ForeignLog,
     log_key::LogKey,
     quorum::{Group, Member, QuorumRule},
+};
+pub use crate::{
+    policy_text::PolicyLineError,
+    quorum::{council_faults, council_quorum},
 };
 
 /// Maximum number of logs, of witnesses and of groups in a policy. C2SP asks for at least 32.

@@ -20,8 +20,11 @@ use core::str::{self, FromStr};
 use jurat_crypto::VkeyError;
 
 use crate::{
-    EncodingError, NoteKey, Origin, Policy, PolicyDraft, PolicyError, PolicyWord, Threshold, check_utf16,
-    log_key::LogKey, policy::NONE, quorum::Member, text::parse_decimal,
+    EncodingError, NoteKey, Origin, Policy, check_utf16,
+    log_key::LogKey,
+    policy::{NONE, PolicyDraft, PolicyError, PolicyWord, Threshold},
+    quorum::Member,
+    text::parse_decimal,
 };
 
 /// Maximum size of a policy file, in bytes: several times the size of 256 logs, witnesses and groups with

@@ -8,6 +8,7 @@ use core::fmt;
 
 use jurat_crypto::{ByteReader, Digest};
 
+pub use crate::tombstone::{MAX_TOMBSTONES, is_erasable};
 use crate::{
     BatchStamp, Checkpoint, LeafIndex, SearchTerm, TILE_WIDTH, TileCoord, TileKind, leaf_hash, push_entry,
     split_bundle, text::first_control, tombstone::Tombstone,

@@ -17,7 +17,7 @@ pub struct StandingEntry {
     pub subject: Digest,
     /// The entry's own index. A standing can return to an earlier one, and a log has no entry twice.
     pub index: u64,
-    /// The record, which `jurat_trust::Standing::decode` reads.
+    /// The record, which `jurat_trust::standing::Standing::decode` reads.
     pub record: Vec<u8>,
 }
 

@@ -25,7 +25,8 @@ use alloc::{string::String, vec::Vec};
 use jurat_crypto::Digest;
 
 use crate::{
-    Checkpoint, EMPTY_ROOT, LeafIndex, SubjectBatch, SubjectNode, SubjectProofError,
+    Checkpoint, EMPTY_ROOT, LeafIndex, SubjectProofError,
+    subject::{SubjectBatch, SubjectNode},
     subject_node::{EMPTY_CHAIN, Leaf, Node, bit_of, chain_of, common_bits, prefix_of},
     text::{parse_hash, write_hash},
 };

@@ -22,7 +22,8 @@ use data_encoding::HEXLOWER;
 use jurat_crypto::Digest;
 
 use crate::{
-    LeafIndex, MAX_NOTE_BYTES, Note, SubjectMap, SubjectNodes, SubjectRoot,
+    LeafIndex, MAX_NOTE_BYTES, Note, SubjectMap, SubjectRoot,
+    subject::SubjectNodes,
     subject_map::Search,
     subject_node::{EMPTY_CHAIN, Leaf, Node, bit_of, chain_of, prefix_of, subject_key},
     text::{parse_decimal, parse_hash, write_hash},

@@ -17,7 +17,8 @@ use jurat_crypto::Digest;
 use self::plan::{Plan, Step, hash_of};
 pub use self::proof::{SubjectTop, prove_subject};
 use crate::{
-    EMPTY_ROOT, LeafIndex, SubjectBatch, SubjectRoot, TreeSize,
+    EMPTY_ROOT, LeafIndex, SubjectRoot, TreeSize,
+    subject::SubjectBatch,
     subject_node::{EMPTY_CHAIN, Leaf, bit_of, chain_of, prefix_of},
 };
 

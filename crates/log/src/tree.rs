@@ -4,12 +4,7 @@ use alloc::{vec, vec::Vec};
 
 use jurat_crypto::Digest;
 
-use crate::hash::push_parents;
-pub use crate::{
-    ConsistencyProof, EMPTY_ROOT, Frontier, FrontierError, InclusionProof, LeafIndex, Nodes, ProofError,
-    ProveError, RightEdge, SizeError, Subtree, SubtreeError, TreeSize, leaf_hash, leaf_hashes, node_hash,
-    tree_root, verify_inclusions,
-};
+use crate::{EMPTY_ROOT, Nodes, TreeSize, hash::push_parents, node_hash, tree_root};
 
 /// A Merkle tree in memory: the roots of all perfect subtrees, about two hashes per leaf.
 ///

@@ -6,10 +6,10 @@ use core::fmt;
 use jurat_crypto::{Digest, Vkey};
 
 use crate::{
-    Attestation, BatchStamp, BatchStampError, Checkpoint, CouncilWeakness, Endorsement, EndorsementError,
-    Entry, EnvelopeError, LeafIndex, Note, NoteError, Policy, ProofError, Receipt, ReceiptError, Statement,
+    Attestation, BatchStamp, BatchStampError, Checkpoint, Endorsement, EndorsementError, Entry,
+    EnvelopeError, LeafIndex, Note, NoteError, Policy, ProofError, Receipt, ReceiptError, Statement,
     StatementError, Subject, SubjectEntries, SubjectProof, SubjectProofError, SubjectRoot,
-    validate_attestation,
+    policy::CouncilWeakness, validate_attestation,
 };
 
 /// A verified receipt: the facts that it proves under the given policy.

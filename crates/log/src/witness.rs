@@ -21,13 +21,15 @@ use jurat_crypto::{MlDsaSigningKey, MlDsaVkey};
 
 #[cfg(feature = "ml-dsa")]
 use crate::MlDsaCosignature;
-pub use crate::{
-    AddCheckpoint, AddCheckpointError, ForkEvidence, ForkEvidenceError, ForkSigners, WitnessAnswer,
-    WitnessAnswerError,
-};
 use crate::{
     Checkpoint, CheckpointError, Cosignature, EMPTY_ROOT, Note, NoteError, NoteSignature, NoteVerifyError,
     Origin, ProofError, TreeSize, UnixSeconds, log_key::LogKey, note_key::LineKey as _,
+};
+pub use crate::{
+    add_checkpoint::{AddCheckpoint, AddCheckpointError, MAX_ADD_CHECKPOINT_BYTES},
+    plain::{is_inside, plain_cosignatures, plain_text},
+    witness_answer::{WitnessAnswer, WitnessAnswerError},
+    witness_client::{Form, NotCosigned, WitnessClient, join_plain, member_urls, plain_checkpoint_path},
 };
 
 /// A witness's name and keys.

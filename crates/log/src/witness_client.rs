@@ -14,7 +14,9 @@ use alloc::{
 use core::ops::Range;
 
 use crate::{
-    Note, NoteSignature, Origin, Policy, TreeSize, WitnessAnswer, WitnessAnswerError, plain::plain_text,
+    Note, NoteSignature, Origin, Policy, TreeSize,
+    plain::plain_text,
+    witness::{WitnessAnswer, WitnessAnswerError},
 };
 
 /// Maximum number of answers 409 for one checkpoint. Others may submit checkpoints at the same time.

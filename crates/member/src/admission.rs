@@ -12,7 +12,8 @@ use jurat_codec as codec;
 use jurat_crypto::Digest;
 use jurat_log::SearchTerm;
 use jurat_trust::{
-    CheckedOperation, MILLIS_PER_DAY, OrderedTime, Payer, Payers, Registry, WriterMode, envelope_mark,
+    CheckedOperation, MILLIS_PER_DAY, OrderedTime, Registry, WriterMode, envelope_mark,
+    quota::{QuotaAccount, QuotaAccounts},
     revocation_mark,
 };
 use serde::{Deserialize, Serialize};
@@ -35,10 +36,10 @@ pub type Search<'a> = &'a dyn Fn(SearchTerm, usize) -> Vec<EntryBytes>;
 pub(crate) struct Usage {
     /// Time of the last batch that began a day or changed the registry.
     pub(crate) as_of: OrderedTime,
-    pub(crate) bytes: BTreeMap<Payer, u64>,
+    pub(crate) bytes: BTreeMap<QuotaAccount, u64>,
     /// The bytes of records of standing. They are stored after the rest, and earlier programs stored none.
     #[serde(skip)]
-    pub(crate) records: BTreeMap<Payer, u64>,
+    pub(crate) records: BTreeMap<QuotaAccount, u64>,
 }
 
 impl Usage {
@@ -55,9 +56,9 @@ impl Usage {
 /// The terms of admission after some batch.
 #[derive(Debug)]
 pub(crate) struct Terms {
-    pub(crate) payers: Payers,
-    /// Payers whose entries are not ordered for the rest of the day.
-    pub(crate) spent: BTreeSet<Payer>,
+    pub(crate) payers: QuotaAccounts,
+    /// QuotaAccounts whose entries are not ordered for the rest of the day.
+    pub(crate) spent: BTreeSet<QuotaAccount>,
 }
 
 /// The state that an entry is judged against, besides the terms.
@@ -79,7 +80,7 @@ impl Records<'_> {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Bill {
     /// The payer; `None` if the entry always gets through.
-    pub(crate) payer: Option<Payer>,
+    pub(crate) payer: Option<QuotaAccount>,
     /// The mark that all variants of the entry share, if only the first of them has this payer.
     pub(crate) original: Option<Digest>,
     /// True if the entry is a known writer's envelope under another name.
@@ -101,9 +102,9 @@ pub(crate) enum Hurdle {
 impl Bill {
     pub(crate) const FREE: Self =
         Self { payer: None, original: None, is_copy: false, hurdle: Hurdle::EntriesAndRecords };
-    const COPY: Self = Self { is_copy: true, ..Self::to(Payer::Strangers) };
+    const COPY: Self = Self { is_copy: true, ..Self::to(QuotaAccount::Strangers) };
 
-    const fn to(payer: Payer) -> Self {
+    const fn to(payer: QuotaAccount) -> Self {
         Self { payer: Some(payer), ..Self::FREE }
     }
 }
@@ -123,14 +124,14 @@ impl Terms {
         match writing {
             Writing::Attestation(envelope) => self.bill_attestation(envelope, records),
             Writing::Operation(operation) => self.bill_operation(operation, records),
-            Writing::Commitment => Bill::to(Payer::Commitments),
+            Writing::Commitment => Bill::to(QuotaAccount::Commitments),
             Writing::ByCouncil => Bill::FREE,
         }
     }
 
     fn bill_attestation(&self, envelope: &Envelope<'_>, records: Records<'_>) -> Bill {
         let payer = self.payers.of_key(records.registry, &envelope.key);
-        if payer == Payer::Strangers {
+        if payer == QuotaAccount::Strangers {
             return Bill::to(payer);
         }
 
@@ -158,9 +159,11 @@ impl Terms {
     /// Finds the payer of any operation but a key's revocation of itself.
     fn bill_federation(&self, operation: &CheckedOperation, registry: &Registry) -> Bill {
         let payer = self.payers.of_operation(registry, operation);
-        let hurdle = if payer == Payer::Guests || self.payers.is_first_revocation(registry, operation) {
+        let hurdle = if payer == QuotaAccount::Guests || self.payers.is_first_revocation(registry, operation)
+        {
             Hurdle::Nothing
-        } else if matches!(payer, Payer::Admins(_)) && !operation.operation().act.is_chain_revocation() {
+        } else if matches!(payer, QuotaAccount::Admins(_)) && !operation.operation().act.is_chain_revocation()
+        {
             Hurdle::Entries
         } else {
             Hurdle::EntriesAndRecords
@@ -187,14 +190,14 @@ impl Terms {
         {
             return Bill { original: Some(original), ..Bill::FREE };
         }
-        Bill::to(Payer::Strangers)
+        Bill::to(QuotaAccount::Strangers)
     }
 
     /// Checks everything about an entry except how much of its allowance is left.
     pub(crate) fn permit(&self, writing: &Writing<'_>, bill: Bill) -> Result<(), Denial> {
         let Some(payer) = bill.payer.filter(|_| !self.is_open()) else { return Ok(()) };
         let has_allowance = self.payers.allowance(payer) > 0;
-        if payer != Payer::Strangers {
+        if payer != QuotaAccount::Strangers {
             return if has_allowance { Ok(()) } else { Err(Denial::AboveAllowance) };
         }
 
@@ -216,9 +219,12 @@ mod pins {
 
     #[test]
     fn usage() {
-        let usage =
-            Usage { as_of: OrderedTime(1), bytes: [(Payer::Federation(2), 3)].into(), records: [].into() };
-        let with_records = Usage { records: [(Payer::Admins(4), 5)].into(), ..usage.clone() };
+        let usage = Usage {
+            as_of: OrderedTime(1),
+            bytes: [(QuotaAccount::Federation(2), 3)].into(),
+            records: [].into(),
+        };
+        let with_records = Usage { records: [(QuotaAccount::Admins(4), 5)].into(), ..usage.clone() };
         check_with("usage", &[usage, with_records], Usage::encode, |bytes| Usage::decode(bytes).ok());
     }
 }

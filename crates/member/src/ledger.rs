@@ -3,9 +3,9 @@
 use jurat_crypto::Digest;
 use jurat_log::{
     InclusionProof, LeafIndex, Redaction, SearchTerm, SubjectRoot, Tombstone, TreeSize, UnixMillis,
-    is_erasable,
+    redaction::is_erasable,
 };
-use jurat_trust::{KeyBytes, Notice};
+use jurat_trust::{KeyBytes, RevocationNotice};
 
 use super::CheckedEntry;
 use jurat_codec::EntryBytes;
@@ -127,7 +127,7 @@ pub trait Ledger {
 
     /// Returns a key's revocation of itself, if one took effect. The registry lists only the first of these.
     #[doc(hidden)]
-    fn self_revocation(&self, key: &KeyBytes) -> Result<Option<Notice>, LedgerError> {
+    fn self_revocation(&self, key: &KeyBytes) -> Result<Option<RevocationNotice>, LedgerError> {
         Err(LedgerError(format!("this ledger can't tell whether key {key} has revoked itself")))
     }
 

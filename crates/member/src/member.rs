@@ -38,7 +38,7 @@ use jurat_crypto::{Digest, KeyCache, KeyUse, Seed};
 use jurat_exchange::Extension as _;
 use jurat_log::{BatchStamp, TreeSize};
 use jurat_pbft::{Decision, EpochLink, Input, Message, Now, Recipient, Replica, ReplicaId, Sequence};
-use jurat_trust::{Registry, Standing as StandingRecord};
+use jurat_trust::{Registry, standing::Standing as StandingRecord};
 
 use super::{
     Effects, Event, Frame, Halt, Ledger, Limits, ProtocolVersion,

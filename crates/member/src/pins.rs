@@ -8,7 +8,7 @@ use jurat_pbft::{
     StateDigest, Status, View, ViewChange, Vote,
 };
 use jurat_pins::{bytes, check_enum, check_with, digest, key, signature};
-use jurat_trust::Payer;
+use jurat_trust::quota::QuotaAccount;
 
 use crate::{
     DecidedBatch, Frame, MemberSignatures, Record,
@@ -238,15 +238,15 @@ fn payers() {
     check_enum(
         "payer",
         &[
-            Payer::Strangers,
-            Payer::Federation(1),
-            Payer::Admins(2),
-            Payer::Guests,
-            Payer::Commitments,
-            Payer::Repeats,
-            Payer::Asked(3),
-            Payer::Seats,
-            Payer::Ballots(4),
+            QuotaAccount::Strangers,
+            QuotaAccount::Federation(1),
+            QuotaAccount::Admins(2),
+            QuotaAccount::Guests,
+            QuotaAccount::Commitments,
+            QuotaAccount::Repeats,
+            QuotaAccount::Asked(3),
+            QuotaAccount::Seats,
+            QuotaAccount::Ballots(4),
         ],
     );
 }

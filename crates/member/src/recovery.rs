@@ -603,7 +603,7 @@ mod tests {
     #[test]
     fn the_use_of_allowances_is_read_with_and_without_records() {
         let (position, registry) = founded(1_000);
-        let count = |bytes| [(jurat_trust::Payer::Strangers, bytes)].into();
+        let count = |bytes| [(jurat_trust::quota::QuotaAccount::Strangers, bytes)].into();
         let earlier = Usage { bytes: count(5), ..Usage::default() };
         assert_eq!(earlier.encode(), codec::encode(&(earlier.as_of, &earlier.bytes)));
 

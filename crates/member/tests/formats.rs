@@ -18,9 +18,10 @@ use jurat_crypto::{Digest, Domain, KeyName, KeyUse, SecretKey, SignatureType, Si
 use jurat_exchange::LedgerError;
 use jurat_log::{
     Attestation, BatchStamp, Checkpoint, Cosignature, Entry, InclusionProof, LeafIndex, Note, Receipt,
-    STATEMENT_PAYLOAD_TYPE, Statement as InToto, Subject, SubjectMap, SubjectNode, SubjectNodes,
-    SubjectNodesMut, SubjectRoot, Tree, TreeSize, UnixMillis, UnixSeconds, push_entry, verify_receipt,
-    verify_subject,
+    STATEMENT_PAYLOAD_TYPE, Statement as InToto, Subject, SubjectMap, SubjectRoot, Tree, TreeSize,
+    UnixMillis, UnixSeconds, push_entry,
+    subject::{SubjectNode, SubjectNodes, SubjectNodesMut},
+    verify_receipt, verify_subject,
 };
 use jurat_member::{Appended, CheckedEntry, Core, Event, Keys, Ledger, Limits, Record, check_entries};
 use jurat_pbft::{Batch, BatchDigest, BatchTime, Now, Phase, ReplicaId, RequestDigest, Sequence, View, Vote};

@@ -44,7 +44,7 @@ use jurat_crypto::Digest;
 use jurat_engine::{BulletinSink, Clock};
 use jurat_exchange::{BulletinExchange, BulletinMessage, NotReceived};
 use jurat_pbft::{Now, ReplicaId};
-use jurat_store::Patience;
+use jurat_store::WriteMonitor;
 use rand::{SeedableRng, rngs::StdRng};
 use tokio::sync::{oneshot, watch};
 use zeroize::Zeroizing;
@@ -77,7 +77,7 @@ pub(crate) struct Bulletins {
     answers: AnswerCache,
     clock: Clock,
     queue: Queue,
-    patience: Arc<Patience>,
+    patience: Arc<WriteMonitor>,
     /// The other parts of a member's node, whose alarms the owner sees.
     services: OnceLock<Weak<Shared>>,
     /// True from the discovery of a rollback until its gap is recorded.

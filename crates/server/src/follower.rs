@@ -25,7 +25,7 @@ use jurat_crypto::{Digest, NetworkId, Seed};
 use jurat_engine::{DiskSpace, Receipts};
 use jurat_http::{Bodies, HttpStats, Routes, serve_with};
 use jurat_log::{Origin, TreeSize};
-use jurat_store::{DataDir, DataDirError, LogError, LogStore, MirroredLog, Patience, ScratchFs, StdFs};
+use jurat_store::{DataDir, DataDirError, LogError, LogStore, MirroredLog, ScratchFs, StdFs, WriteMonitor};
 use tokio::{sync::watch, task::JoinSet};
 use tracing::info;
 
@@ -57,7 +57,7 @@ pub(crate) struct Following {
     origin: Origin,
     started: Instant,
     data: PathBuf,
-    patience: Arc<Patience>,
+    patience: Arc<WriteMonitor>,
     disk: problems::DiskWatch,
     directory: OwnDirectory,
     /// An alarm about the withheld entry at which the copy has stopped.
@@ -139,7 +139,7 @@ pub(crate) async fn run_follower_with(
     });
     let following = Arc::new(Following {
         data: config.data.clone(),
-        patience: dir.patience(),
+        patience: dir.write_monitor(),
         disk: problems::DiskWatch::new(&dir),
         directory,
         name: config.name.to_string(),

@@ -20,7 +20,10 @@ use std::{
 use jurat_client::outgoing::Outgoing;
 use jurat_crypto::Digest;
 use jurat_gossip::SyncTimes;
-use jurat_log::{Origin, Redaction, TileCoord, TileKind, bundle_items, first_redaction};
+use jurat_log::{
+    Origin, Redaction, TileCoord, TileKind,
+    redaction::{bundle_items, first_redaction},
+};
 use jurat_store::{BundleFile, DiskError, MirrorDir, MirrorDirError, MirroredLog, StdFs};
 use tokio::{runtime::Handle, sync::watch, time::sleep};
 use tracing::error;

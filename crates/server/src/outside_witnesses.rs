@@ -20,7 +20,10 @@ use std::{
 
 use jurat_client::outgoing::Outgoing;
 use jurat_gossip::Backoff;
-use jurat_log::{NotCosigned, Note, NoteKey, NoteSignature, Origin, TreeSize, WitnessClient, is_inside};
+use jurat_log::{
+    Note, NoteKey, NoteSignature, Origin, TreeSize,
+    witness::{NotCosigned, WitnessClient, is_inside},
+};
 use jurat_store::LogReader;
 use tokio::{
     sync::watch,

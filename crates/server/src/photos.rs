@@ -15,11 +15,11 @@ use std::{
 };
 
 use jurat_api::{PHOTO_PAGE_ROWS, PhotoKind, PhotoList, PhotoSigner, PhotoSigners};
-use jurat_council::standing_in;
-use jurat_log::LOOKUP_RUN;
+use jurat_council::standing::standing_in;
+use jurat_log::lookup::LOOKUP_RUN;
 use jurat_photo::Row;
 use jurat_store::{LogError, LogReader};
-use jurat_trust::{FederationId, KeyBytes, KeyRole, Standing};
+use jurat_trust::{FederationId, KeyBytes, KeyRole, standing::Standing};
 use tokio::{sync::watch, task::spawn_blocking, time::timeout};
 use tracing::warn;
 

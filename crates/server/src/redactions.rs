@@ -10,7 +10,8 @@ use std::{
 
 use jurat_api::RedactedEntry;
 use jurat_log::{
-    Cause, LeafIndex, Redaction, TILE_WIDTH, TileCoord, Tombstone, bundle_items, is_reason, rewrite_bundle,
+    LeafIndex, Redaction, TILE_WIDTH, TileCoord, Tombstone,
+    redaction::{Cause, bundle_items, is_reason, rewrite_bundle},
 };
 use jurat_store::{DiskError, LogError, LogReader};
 use jurat_trust::ProposalId;

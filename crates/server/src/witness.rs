@@ -12,9 +12,9 @@ use jurat_council::MemberName;
 use jurat_crypto::{Digest, KeyName, KeyUse, Seed, Vkey};
 use jurat_engine::{ClockJump, Handle, unix_millis};
 use jurat_log::{
-    AddCheckpoint, AddCheckpointError, BatchStamp, Checkpoint, ConsistencyProof, Cosignatures, Cosigned,
-    ForkEvidence, LeafIndex, LogKey, Note, Origin, ProofError, RecordError, Refusal, Stored,
+    BatchStamp, Checkpoint, ConsistencyProof, ForkEvidence, LeafIndex, LogKey, Note, Origin, ProofError,
     SubjectProofError, SubjectRoot, TreeSize, UnixSeconds, Witness,
+    witness::{AddCheckpoint, AddCheckpointError, Cosignatures, Cosigned, RecordError, Refusal, Stored},
 };
 use jurat_store::{DiskError, Kept, LogError, LogReader, StdFs, WitnessDir, WitnessDirError};
 use jurat_text::Command;

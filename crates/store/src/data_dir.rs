@@ -11,7 +11,7 @@ use jurat_crypto::{Digest, NetworkId, Vkey};
 use crate::{
     DiskError, Lock, Vfs,
     vfs::{
-        patient_fs::{Patience, Patient},
+        patient_fs::{Patient, WriteMonitor},
         replace_file, sync_parent,
     },
 };
@@ -116,7 +116,7 @@ impl DataDir {
         let lock = lock.ok_or_else(|| DataDirError::InUse { path: root.to_owned() })?;
         let state = check(&*vfs, root, network, owner)?;
         let digest = owner.map(|owner| Digest::of_parts(&[network.0.as_bytes(), owner.key().as_bytes()]));
-        let patient = Patient { inner: vfs, patience: Arc::default() };
+        let patient = Patient { inner: vfs, monitor: Arc::default() };
         let vfs = Arc::new(patient.clone());
         let dir = Self(Arc::new(Inner { vfs, patient, root: root.to_owned(), owner: digest, _lock: lock }));
         dir.empty_staging()?;
@@ -143,8 +143,8 @@ impl DataDir {
     }
 
     /// Returns the switch that makes writers wait for room on a full disk.
-    pub fn patience(&self) -> Arc<Patience> {
-        self.0.patient.patience.clone()
+    pub fn write_monitor(&self) -> Arc<WriteMonitor> {
+        self.0.patient.monitor.clone()
     }
 
     /// Returns the file system for writers that must not wait for room.

@@ -36,7 +36,7 @@ pub use log_store::{
     RepairReport, SequenceRecord, fsck, repair, scrub,
 };
 pub use mirror_dir::{MAX_SOURCES, MirrorDir, MirrorDirError, MirrorWriter, MirroredLog};
-pub use vfs::patient_fs::Patience;
+pub use vfs::patient_fs::WriteMonitor;
 #[cfg(feature = "mem-fs")]
 pub use vfs::{Fault, MemFs, Operation, Step, Survivors};
 pub use vfs::{Lock, ScratchFs, StdFs, Vfs, VfsFile};

@@ -29,7 +29,7 @@ use std::{
 use jurat_crypto::Digest;
 use jurat_log::{
     CheckpointError, MAX_ENTRY_BYTES, MAX_NOTE_BYTES, MAX_POLICY_BYTES, Note, NoteError, Origin, Policy,
-    PolicyTextError, TILE_WIDTH, TileCoord, TileKind, TreeSize, redacted_path,
+    PolicyTextError, TILE_WIDTH, TileCoord, TileKind, TreeSize, redaction::redacted_path,
 };
 
 use crate::{
@@ -342,7 +342,8 @@ impl MirrorDir {
         above: usize,
     ) -> Result<Option<BundleFile>, DiskError> {
         let log = self.root.join(origin.to_string());
-        for (name, is_redacted) in [(coord.path(), false), (jurat_log::redacted_path(coord), true)] {
+        for (name, is_redacted) in [(coord.path(), false), (jurat_log::redaction::redacted_path(coord), true)]
+        {
             let path = log.join(name);
             let Some(bytes) = self.vfs.file_len(&path)? else { continue };
             let is_wanted = bytes > above as u64 && self.vfs.file_len(&log.join(POLICY))?.is_some();

@@ -4,7 +4,7 @@
 
 use std::path::Path;
 
-use jurat_log::{TileCoord, TileKind, TreeSize, redacted_path};
+use jurat_log::{TileCoord, TileKind, TreeSize, redaction::redacted_path};
 
 use crate::{DiskError, Vfs};
 

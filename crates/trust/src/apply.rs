@@ -12,7 +12,7 @@ use crate::{
     keys::{Key, Role},
     operation::{Act, CheckedOperation, Draft, Operation},
     proposal::Proposal,
-    revocation::Notice,
+    revocation::RevocationNotice,
     table::Index,
     trust::{Pace, Trust},
     vote::Ballot,
@@ -22,7 +22,7 @@ use crate::{
 #[derive(Debug)]
 pub(crate) enum Step<'a> {
     Register(&'a Registration),
-    RevokeItself(Notice),
+    RevokeItself(RevocationNotice),
     RevokeChain {
         first: Index<Key>,
         last: Index<Key>,

@@ -14,6 +14,7 @@ use core::cell::RefCell;
 
 use serde::Serialize;
 
+pub use self::forecast::Bar;
 use crate::{
     FederationId, OrderedTime, Parameter, ProposalId, ProposalStatus, Registry, Rejection, RulesVersion,
     Score, Status,

@@ -3,7 +3,10 @@
 use alloc::{format, string::String};
 use core::fmt::{self, Write as _};
 
-use crate::{FederationId, GraphFederation, GraphTrust, Score, Status, TrustGraph};
+use crate::{
+    FederationId, Score, Status,
+    view::{GraphFederation, GraphTrust, TrustGraph},
+};
 
 const NODE_RADIUS: i64 = 8;
 /// Space for labels beside the circle.

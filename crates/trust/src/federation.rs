@@ -7,8 +7,8 @@ use jurat_crypto::Digest;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    CouncilSeat, DecodeError, Event, FederationId, KeyBytes, NewTeam, OrderedTime, Registration, Registry,
-    Rejection, Score, SequenceDomain, Settings, TeamId, TeamView,
+    DecodeError, Event, FederationId, KeyBytes, NewTeam, OrderedTime, Registration, Registry, Rejection,
+    Score, SequenceDomain, Settings, TeamId,
     apply::Step,
     authority::require_sequence,
     collusion::Window,
@@ -17,6 +17,7 @@ use crate::{
     operation::{CheckedOperation, KeySet, MAX_TEAMS},
     table::{Index, Record},
     team::Team,
+    view::{CouncilSeat, TeamView},
     wire::{Read, Reader, Write},
 };
 

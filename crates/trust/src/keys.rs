@@ -14,7 +14,7 @@ use crate::{
     DecodeError, OrderedTime, Revoker,
     enrolment::read_name,
     federation::Federation,
-    revocation::Notice,
+    revocation::RevocationNotice,
     table::{Index, Record, Table},
     wire::{self, Read, Reader, Write},
 };
@@ -158,10 +158,10 @@ pub(crate) struct Keys {
     /// For a person's first key, a later one before which all have stopped working. This only saves time.
     first_working: BTreeMap<Index<Key>, Index<Key>>,
     /// Revocations under the fourth rules, also of keys that were never registered.
-    pub(crate) notices: Table<Notice>,
-    notices_by_key: BTreeMap<(KeyBytes, Revoker), Index<Notice>>,
+    pub(crate) notices: Table<RevocationNotice>,
+    notices_by_key: BTreeMap<(KeyBytes, Revoker), Index<RevocationNotice>>,
     /// The notices that are [not part of the state](crate::unlisted).
-    pub(crate) unlisted: BTreeMap<KeyBytes, Notice>,
+    pub(crate) unlisted: BTreeMap<KeyBytes, RevocationNotice>,
 }
 
 impl PartialEq for Keys {
@@ -185,14 +185,14 @@ impl Keys {
         self.by_key.contains_key(key) || self.notices_by_key.contains_key(&(*key, Revoker::Itself))
     }
 
-    pub(crate) fn notice(&self, key: KeyBytes, revoker: Revoker) -> Option<&Notice> {
+    pub(crate) fn notice(&self, key: KeyBytes, revoker: Revoker) -> Option<&RevocationNotice> {
         let unlisted =
             || self.unlisted.get(&key).filter(|notice| notice.revoker == revoker && !self.is_listed(&key));
         self.notices_by_key.get(&(key, revoker)).map(|index| self.notices.at(*index)).or_else(unlisted)
     }
 
     /// Adds a notice. A later one by the same revoker only corrects the claim; a retirement leaves it as it is.
-    pub(crate) fn record(&mut self, notice: Notice) {
+    pub(crate) fn record(&mut self, notice: RevocationNotice) {
         let known = self.notices_by_key.entry((notice.key, notice.revoker));
         let index = *known.or_insert_with(|| self.notices.push(notice));
         if notice.stolen_since.is_some() || notice.revoker == Revoker::Itself {

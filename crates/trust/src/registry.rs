@@ -5,8 +5,7 @@ use alloc::vec::Vec;
 use jurat_crypto::{Digest, NetworkId, VerifyingKey};
 
 use crate::{
-    CouncilSeat, Event, FederationId, KeyBytes, Name, OrderedTime, Policy, Rejection, RulesVersion, Settings,
-    Status,
+    Event, FederationId, KeyBytes, Name, OrderedTime, Policy, Rejection, RulesVersion, Settings, Status,
     federation::{Activity, Federation},
     indexes::Indexes,
     keys::{Keys, Role},
@@ -14,6 +13,7 @@ use crate::{
     proposal::Proposal,
     table::{Index, Table},
     trust::Trust,
+    view::CouncilSeat,
     writers::Writers,
 };
 

@@ -143,14 +143,14 @@ pub enum Revoker {
 
 /// The record of a revocation and its claim. A key has at most one from each revoker.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Notice {
+pub struct RevocationNotice {
     pub(crate) key: KeyBytes,
     pub(crate) revoker: Revoker,
     pub(crate) at: OrderedTime,
     pub(crate) stolen_since: Option<OrderedTime>,
 }
 
-impl Record for Notice {
+impl Record for RevocationNotice {
     fn leaf(&self, out: &mut Vec<u8>) {
         out.bytes(&self.key.0);
         out.bool(self.revoker == Revoker::Federation);
@@ -159,7 +159,7 @@ impl Record for Notice {
     }
 }
 
-impl Notice {
+impl RevocationNotice {
     pub(crate) fn read(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
         Ok(Self {
             key: KeyBytes(*reader.array("revoked key")?),
@@ -205,7 +205,7 @@ impl Registry {
             return Err(Rejection::RevokedKey { key, grace_until: known.revocation().grace_until });
         }
 
-        Ok(Step::RevokeItself(Notice {
+        Ok(Step::RevokeItself(RevocationNotice {
             key,
             revoker: Revoker::Itself,
             at,
@@ -226,11 +226,11 @@ impl Registry {
 
     /// Returns true if an operation [removes the date](Self::may_revoke_again) from its key's own notice.
     #[must_use]
-    pub fn takes_date_back(&self, operation: &Operation, known: &Notice) -> bool {
+    pub fn takes_date_back(&self, operation: &Operation, known: &RevocationNotice) -> bool {
         known.stolen_since.is_some() && self.may_revoke_again(operation)
     }
 
-    pub(crate) fn revoke_itself(&mut self, notice: Notice, events: &mut Vec<Event>) {
+    pub(crate) fn revoke_itself(&mut self, notice: RevocationNotice, events: &mut Vec<Event>) {
         // A recovery's keys don't sign its last approval, so only a listed notice can stop it.
         if self.may_be_unlisted(&notice.key) && !self.indexes.recovery_keys.contains(&notice.key) {
             return self.recall(notice);
@@ -284,7 +284,7 @@ impl Registry {
     /// Records that a key's federation revoked it.
     pub(crate) fn note_revocation(&mut self, index: Index<Key>, stolen_since: Option<OrderedTime>) {
         let key = self.keys.table.at(index).bytes;
-        self.keys.record(Notice { key, revoker: Revoker::Federation, at: self.time, stolen_since });
+        self.keys.record(RevocationNotice { key, revoker: Revoker::Federation, at: self.time, stolen_since });
     }
 
     /// Takes a key out of use at once, unless it has stopped working already.

@@ -55,7 +55,7 @@ impl RulesVersion {
     pub const FOURTH: Self = Self(4);
     /// The fifth version. It differs from the [fourth](Self::FOURTH) as follows:
     ///
-    /// - Any quorum of seats [decides](crate::Tally) on an action that the network obeys, without teams or witnesses.
+    /// - Any quorum of seats [decides](crate::view::Tally) on an action that the network obeys, without teams or witnesses.
     ///   Every seat counts and can vote, whatever the status of its federation, and also without one.
     /// - A lasting [request](crate::EnrolmentRequest) can stand in for a new attestor's signature, and names its key.
     /// - Only dealings with federations that have a seat or were admitted lower a pair's share in the collusion check.

@@ -24,7 +24,7 @@ use crate::{
     growth::KEY_BYTES,
     keys::{Key, Role},
     proposal::Proposal,
-    revocation::Notice,
+    revocation::RevocationNotice,
     table::{Index, Record, Table},
     trust::Trust,
     wire::{Read, Reader, Write},
@@ -135,7 +135,7 @@ impl Registry {
             proposal.layout(out);
         });
         if self.rules.are_fourth() {
-            parts.table(&self.keys.notices, Notice::leaf);
+            parts.table(&self.keys.notices, RevocationNotice::leaf);
             parts.section += 1;
             parts.write(0, |out| out.bytes(&self.writers.encode()));
         }
@@ -202,7 +202,7 @@ impl Registry {
         }
         if rules.are_fourth() {
             for _ in 0..reader.u32("number of notices")? {
-                let notice = Notice::read(&mut reader)?;
+                let notice = RevocationNotice::read(&mut reader)?;
                 if registry.keys.notice(notice.key, notice.revoker).is_some() {
                     return Err(SnapshotError::Inconsistent("notices"));
                 }

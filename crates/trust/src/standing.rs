@@ -213,7 +213,9 @@ impl Registry {
         let (place, report) = (self.keys.find(key), self.key_report(key));
         let revocation = match place {
             Some(place) => self.keys.table.at(place).revocation,
-            None => self.keys.notice(*key, Revoker::Itself).map(crate::revocation::Notice::revocation),
+            None => {
+                self.keys.notice(*key, Revoker::Itself).map(crate::revocation::RevocationNotice::revocation)
+            }
         };
 
         let is_adoption = self.rules.are_fifth() && !occasion.were_fifth;

@@ -10,8 +10,8 @@ use alloc::vec::Vec;
 use jurat_crypto::Digest;
 
 use crate::{
-    CheckedOperation, KeyBytes, Operation, OrderedTime, Registry, Revoker, SnapshotError, revocation::Notice,
-    table::Record as _, wire::Reader,
+    CheckedOperation, KeyBytes, Operation, OrderedTime, Registry, Revoker, SnapshotError,
+    revocation::RevocationNotice, table::Record as _, wire::Reader,
 };
 
 /// Number of notices from which those of keys without a federation are unlisted.
@@ -25,7 +25,7 @@ pub fn revocation_mark(key: &KeyBytes) -> Digest {
     Digest::of_parts(&[b"revocation\n", &key.0])
 }
 
-impl Notice {
+impl RevocationNotice {
     /// Returns the notice of an operation that took effect at this time, if it is a key's revocation of itself.
     #[must_use]
     pub fn of(operation: &Operation, at: OrderedTime) -> Option<Self> {
@@ -53,7 +53,7 @@ impl Registry {
     }
 
     /// Remembers an unlisted notice.
-    pub fn recall(&mut self, notice: Notice) {
+    pub fn recall(&mut self, notice: RevocationNotice) {
         self.keys.unlisted.insert(notice.key, notice);
     }
 
@@ -70,7 +70,7 @@ impl Registry {
     /// Remembers [encoded](Self::encode_unlisted) notices. No digest covers them, so they must be the caller's own.
     pub fn recall_encoded(&mut self, encoded: &[u8]) -> Result<(), SnapshotError> {
         for notice in encoded.chunks(NOTICE_BYTES) {
-            self.recall(Notice::read(&mut Reader::new(notice))?);
+            self.recall(RevocationNotice::read(&mut Reader::new(notice))?);
         }
         Ok(())
     }

@@ -10,13 +10,14 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     Act, CheckedOperation, DecodeError, Draft, Event, FederationId, KeyBytes, Operation, OrderedTime,
-    ProposalId, ProposalStatus, ProposalView, Registry, Rejection, Revoker, TeamId,
+    ProposalId, ProposalStatus, Registry, Rejection, Revoker, TeamId,
     apply::Step,
     council::quorum,
     federation::Federation,
     motion::Motion,
     proposal::Proposal,
     table::Index,
+    view::ProposalView,
     wire::{Read, Reader, Write},
 };
 

@@ -17,7 +17,7 @@ use std::time::{Duration, UNIX_EPOCH};
 use jurat_crypto::{Digest, KeyName, KeyUse, SignatureType, SigningKey, Vkey};
 use jurat_log::{Attestation, STATEMENT_PAYLOAD_TYPE, WITHDRAWAL_TYPE, withdrawal_subject};
 use jurat_trust::{
-    Act, FederationId, Operation, OrderedTime, RevocationTerms, Rotation, RulesVersion, Topic,
+    Act, FederationId, Operation, OrderedTime, RevocationTerms, Rotation, RulesVersion, standing::Topic,
 };
 use proptest::{collection::vec, prelude::*, sample::select};
 

@@ -10,7 +10,7 @@ use jurat_log::{
     UnixMillis, is_refused, leaf_hash, refused_form, submitted_form, validate_attestation,
 };
 use jurat_member::{CheckedEntry, EntryRefusal, check_entries};
-use jurat_trust::Standing;
+use jurat_trust::standing::Standing;
 use rand::{SeedableRng, rngs::StdRng};
 
 use super::{Seed, fixtures, seed};

@@ -2,7 +2,8 @@
 
 use jurat_crypto::{Digest, NetworkId};
 use jurat_gossip::{
-    Address, BootstrapManifest, Bucket, Failure, PeerKey, PeerStore, Role, Source, Success, Transport,
+    Address, Transport,
+    peers::{BootstrapManifest, Bucket, Failure, PeerKey, PeerStore, Role, Source, Success},
 };
 use jurat_log::{Note, NoteText, UnixMillis, UnixSeconds};
 

@@ -6,8 +6,8 @@ use jurat_bulletin::{Bulletin, Effort, Message, Posting, Rules, SignedPost, Topi
 use jurat_codec::{decode, encode};
 use jurat_crypto::{Digest, NetworkId, Prekey, SealingKey, SignedPrekey, SigningKey};
 use jurat_gossip::{
-    ActionCode, Beacon, Greeting, Initiator, Moment, Node, NodeMessage, NodeSettings, ReconcileSalt,
-    RecordName, SpreadMessage,
+    ActionCode, Initiator, Moment, Node, NodeMessage, NodeSettings, ReconcileSalt, RecordName, SpreadMessage,
+    node::{Beacon, Greeting},
 };
 use rand::{SeedableRng, rngs::StdRng};
 

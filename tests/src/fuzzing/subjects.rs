@@ -4,7 +4,8 @@ use std::{collections::BTreeMap, convert::Infallible, sync::LazyLock};
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    LeafIndex, SubjectMap, SubjectNode, SubjectNodes, SubjectNodesMut, SubjectProof, SubjectRoot,
+    LeafIndex, SubjectMap, SubjectProof, SubjectRoot,
+    subject::{SubjectNode, SubjectNodes, SubjectNodesMut},
 };
 
 use super::{Seed, seed};

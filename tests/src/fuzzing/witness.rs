@@ -4,8 +4,9 @@ use std::sync::LazyLock;
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    AddCheckpoint, Checkpoint, ConsistencyProof, Cosignature, Cosigned, ForkEvidence, LogKey, Note, NoteText,
-    Tree, TreeSize, UnixSeconds, Witness, WitnessAnswer, leaf_hash,
+    Checkpoint, ConsistencyProof, Cosignature, ForkEvidence, LogKey, Note, NoteText, Tree, TreeSize,
+    UnixSeconds, Witness, leaf_hash,
+    witness::{AddCheckpoint, Cosigned, WitnessAnswer},
 };
 
 use super::{Seed, fixtures, seed};

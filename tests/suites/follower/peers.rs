@@ -4,7 +4,10 @@
 use std::{fs, path::PathBuf};
 
 use jurat_crypto::{Digest, KeyName, NetworkId, SignatureType, SigningKey, Vkey};
-use jurat_gossip::{Address, BootstrapManifest, Role};
+use jurat_gossip::{
+    Address,
+    peers::{BootstrapManifest, Role},
+};
 use jurat_log::UnixSeconds;
 use jurat_tests::{Council, Finished, jurat, path, until, until_true};
 use serde_json::Value;

@@ -5,7 +5,10 @@ mod pasted;
 use std::{collections::BTreeMap, fs};
 
 use jurat_crypto::{Digest, KeyName, NetworkId, SignatureType, SigningKey, Vkey};
-use jurat_gossip::{Address, BootstrapManifest, Role};
+use jurat_gossip::{
+    Address,
+    peers::{BootstrapManifest, Role},
+};
 use jurat_log::{Checkpoint, Note, Origin, TreeSize, UnixSeconds};
 use jurat_tests::{Node, unix_seconds, until, until_true};
 

@@ -3,7 +3,7 @@
 use std::fs;
 
 use jurat_log::StandingEntry;
-use jurat_trust::Topic;
+use jurat_trust::standing::Topic;
 
 use crate::verify::newsroom::{Newsroom, outcome};
 

@@ -1,7 +1,8 @@
 //! Reports of federations that mostly serve each other, as JSON.
 
 use jurat_trust::{
-    FederationId, Figures, Health, Parameter, ProposalId, Reciprocity, Registry, Rejection, Risk, Score,
+    FederationId, Parameter, ProposalId, Registry, Rejection, Score,
+    collusion::{Figures, Health, Reciprocity, Risk},
 };
 use serde::{Deserialize, Serialize};
 

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use jurat_trust::{
-    FederationId, FederationView, KeyGroup, Name, Registry, Rejection, Score, SequenceDomain, Status, TeamId,
-    TeamView,
+    FederationId, KeyGroup, Name, Registry, Rejection, Score, SequenceDomain, Status, TeamId,
+    view::{FederationView, TeamView},
 };
 use serde::{Deserialize, Serialize};
 

@@ -2,8 +2,9 @@
 
 use data_encoding::BASE64;
 use jurat_trust::{
-    ActionType, Description, FederationId, Outcome, ProposalId, ProposalStatus, ProposalView, Proposals,
-    Registry, Rejection, Requirements, TeamId,
+    ActionType, Description, FederationId, Outcome, ProposalId, ProposalStatus, Proposals, Registry,
+    Rejection, TeamId,
+    view::{ProposalView, Requirements},
 };
 use serde::{Deserialize, Serialize};
 

@@ -78,7 +78,7 @@ pub enum Query {
         /// Time of the forecast; the time of the last assumed interaction if absent.
         at: Option<OrderedTime>,
     },
-    /// `trust/graph`: a [`TrustGraph`](jurat_trust::TrustGraph). Refused if there are more than
+    /// `trust/graph`: a [`TrustGraph`](jurat_trust::view::TrustGraph). Refused if there are more than
     /// [`MAX_GRAPH_TRUSTS`] relations.
     Graph,
     /// `proposals?by=ID&awaiting=ID&skip=N&limit=N`: a [`ProposalPage`](super::ProposalPage). `by` and

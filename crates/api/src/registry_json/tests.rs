@@ -196,7 +196,7 @@ fn answers_have_their_shapes() {
     assert_eq!(round_trip::<CollusionReport>(&registry, &Query::Collusion)["health"], "healthy");
     let reciprocity = round_trip::<crate::WithBars<ReciprocityReport>>(&registry, &Query::Reciprocity(lab));
     assert_eq!(reciprocity["partners"][0]["mutual_proposals"], 1);
-    let graph = round_trip::<jurat_trust::TrustGraph>(&registry, &Query::Graph);
+    let graph = round_trip::<jurat_trust::view::TrustGraph>(&registry, &Query::Graph);
     assert_eq!(graph["federations"].as_array().unwrap().len(), 4);
 }
 

@@ -1,8 +1,8 @@
 //! Trust between federations and its progress, as JSON.
 
 use jurat_trust::{
-    BootstrapStatus, FederationId, NextLevel, OrderedTime, Parameter, Registry, Rejection, Relationship,
-    Score, TrustView,
+    FederationId, OrderedTime, Parameter, Registry, Rejection, Relationship, Score,
+    view::{BootstrapStatus, NextLevel, TrustView},
 };
 use serde::{Deserialize, Serialize};
 

@@ -1,6 +1,9 @@
 //! Votes of the council, as JSON.
 
-use jurat_trust::{FederationId, ProposalId, Registry, Rejection, Stance, Tally};
+use jurat_trust::{
+    FederationId, ProposalId, Registry, Rejection,
+    view::{Stance, Tally},
+};
 use serde::{Deserialize, Serialize};
 
 use super::{RequirementsShown, proposal};

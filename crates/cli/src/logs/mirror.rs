@@ -16,7 +16,9 @@ use jurat_client::{
 };
 use jurat_council::CouncilHistory;
 use jurat_crypto::Digest;
-use jurat_log::{Checkpoint, Note, Origin, Policy, TILE_WIDTH, TileCoord, TreeSize, redacted_path};
+use jurat_log::{
+    Checkpoint, Note, Origin, Policy, TILE_WIDTH, TileCoord, TreeSize, redaction::redacted_path,
+};
 use jurat_server::{LogConfig, LogPeers, LogShown, MAX_MIRRORS, MirrorConfig, Source, SourceError};
 use jurat_store::{MirrorDir, MirrorDirError, MirroredLog, StdFs};
 use jurat_text::names;

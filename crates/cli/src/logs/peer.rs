@@ -12,7 +12,10 @@ use jurat_api::counts;
 use jurat_client::{check_private_url, time::rfc3339, without_passwords};
 use jurat_crypto::Vkey;
 use jurat_engine::unix_millis;
-use jurat_gossip::{Address, BootstrapManifest, Bucket, Peer, PeerKey, Reach, Role, Source, Transport};
+use jurat_gossip::{
+    Address, Transport,
+    peers::{BootstrapManifest, Bucket, Peer, PeerKey, Reach, Role, Source},
+};
 use jurat_log::{MAX_NOTE_BYTES, Origin, UnixMillis};
 use jurat_server::{LogPeers as Peers, PeersError};
 use jurat_store::{MAX_SOURCES, MirrorDir, MirroredLog};

@@ -3,8 +3,11 @@
 use jurat_bulletin::{BoardLimits, Effort, MAX_CONTENT_BYTES, MAX_SIGNED_TEXT_BYTES, Topic};
 use jurat_crypto::{CodeSize, Digest, SigningKey, TapeHash, has_sealed_shape};
 use jurat_gossip::{
-    Carry, MAX_HOPS, MAX_KNOWN_NODES, MAX_OUTGOING, MAX_REMEMBERED_MESSAGES, MAX_UNSTAMPED,
-    MAX_WAITING_MESSAGES, MAX_WANTED_TOPICS, MESSAGE_SECONDS, Node, NodeSettings, PublishError, SendError,
+    Carry, Node, NodeSettings, PublishError, SendError,
+    node::{
+        MAX_HOPS, MAX_KNOWN_NODES, MAX_OUTGOING, MAX_REMEMBERED_MESSAGES, MAX_UNSTAMPED,
+        MAX_WAITING_MESSAGES, MAX_WANTED_TOPICS, MESSAGE_SECONDS,
+    },
 };
 use rand::{SeedableRng as _, rngs::StdRng};
 

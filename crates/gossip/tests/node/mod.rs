@@ -257,7 +257,7 @@ fn actions_reach_neighbours_and_nobody_else() {
     assert!(!world.with(0, |node| node.act(
         &id(2),
         ActionCode(7),
-        &vec![0; jurat_gossip::MAX_ACTION_BYTES + 1]
+        &vec![0; jurat_gossip::node::MAX_ACTION_BYTES + 1]
     )));
 }
 

@@ -6,7 +6,10 @@ use core::{cell::RefCell, convert::Infallible};
 use proptest::{collection::vec, prelude::*};
 
 use super::*;
-use crate::{SubjectMap, SubjectNode, SubjectNodes, SubjectNodesMut};
+use crate::{
+    SubjectMap,
+    subject::{SubjectNode, SubjectNodes, SubjectNodesMut},
+};
 
 #[derive(Default)]
 struct Table(RefCell<BTreeSet<SubjectRow>>);

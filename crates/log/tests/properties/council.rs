@@ -2,8 +2,9 @@
 
 use jurat_crypto::{Digest, KeyName, SignatureType, SigningKey, Vkey};
 use jurat_log::{
-    BatchStamp, Checkpoint, Cosignature, CouncilMember, Note, NoteSignature, Origin, Policy, PolicyWord,
-    SubjectRoot, TreeSize, UnixMillis, UnixSeconds, council_quorum,
+    BatchStamp, Checkpoint, Cosignature, Note, NoteSignature, Origin, Policy, SubjectRoot, TreeSize,
+    UnixMillis, UnixSeconds,
+    policy::{CouncilMember, PolicyWord, council_quorum},
 };
 
 pub(crate) const ORIGIN: &str = "council.example/log";

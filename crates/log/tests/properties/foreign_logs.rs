@@ -2,7 +2,9 @@
 
 use data_encoding::{BASE64, HEXLOWER};
 use jurat_crypto::Digest;
-use jurat_log::{Checkpoint, Endorsement, EndorsementError, ForkEvidence, MAX_POLICY_ITEMS, Note, Policy};
+use jurat_log::{
+    Checkpoint, Endorsement, EndorsementError, ForkEvidence, Note, Policy, policy::MAX_POLICY_ITEMS,
+};
 use p256::ecdsa::{Signature, SigningKey, signature::Signer as _};
 
 use super::council::{cosignature, cosigner_vkey, log_vkey};

@@ -4,9 +4,10 @@ use jurat_crypto::{
     Digest, KeyName, MlDsaSigningKey, MlDsaVkey, SignatureType, SigningKey, VerifyError, Vkey,
 };
 use jurat_log::{
-    AddCheckpoint, Checkpoint, ConsistencyProof, EndorsementError, MlDsaCosignature, Note, NoteSignature,
-    NoteText, Origin, Policy, PolicyLineError, PolicyTextError, Refusal, Stored, Subtree, UnixSeconds,
-    Witness,
+    Checkpoint, ConsistencyProof, EndorsementError, MlDsaCosignature, Note, NoteSignature, NoteText, Origin,
+    Policy, PolicyTextError, Subtree, UnixSeconds, Witness,
+    policy::PolicyLineError,
+    witness::{AddCheckpoint, Refusal, Stored},
 };
 
 use crate::properties::tree::size;
@@ -137,7 +138,10 @@ fn a_policy_has_no_log_beyond_the_limit_and_none_without_an_origin() {
     let last = format!("log {}\n", witness().ml_dsa_vkey().unwrap());
     let after =
         |count| parses(((0..count).map(|seed| log(LOG, seed)).collect::<String>() + &last).as_bytes());
-    assert_eq!([jurat_log::MAX_POLICY_ITEMS - 1, jurat_log::MAX_POLICY_ITEMS].map(after), [true, false]);
+    assert_eq!(
+        [jurat_log::policy::MAX_POLICY_ITEMS - 1, jurat_log::policy::MAX_POLICY_ITEMS].map(after),
+        [true, false]
+    );
 
     assert!(parses(&[b"origin a\n", log(LOG, 0).as_bytes()].concat()));
     assert!(!parses(&[b"origin \xff\n", log(LOG, 0).as_bytes()].concat()));

@@ -2,8 +2,11 @@
 
 use jurat_crypto::{Digest, KeyName, SignatureType, SigningKey, Vkey};
 use jurat_log::{
-    CouncilWeakness, EndorsementError, MAX_POLICY_ITEMS, Policy, PolicyDraft, PolicyError, PolicyLineError,
-    PolicyTextError, PolicyWord, Threshold, TreeSize, council_quorum,
+    EndorsementError, Policy, PolicyTextError, TreeSize,
+    policy::{
+        CouncilWeakness, MAX_POLICY_ITEMS, PolicyDraft, PolicyError, PolicyLineError, PolicyWord, Threshold,
+        council_quorum,
+    },
 };
 use proptest::{collection::vec, prelude::*};
 

@@ -5,9 +5,10 @@ use std::{cell::Cell, collections::BTreeMap, rc::Rc};
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    BatchStamp, BundleItem, Cause, Checkpoint, Erasure, Fetch, InclusionProof, LogReader, Origin, ReadError,
+    BatchStamp, BundleItem, Checkpoint, Erasure, Fetch, InclusionProof, LogReader, Origin, ReadError,
     Redaction, RightEdge, SubjectRoot, TileCoord, TileDataError, Tombstone, Tree, UnixMillis, leaf_hash,
-    push_entry, redacted_path, rewrite_bundle,
+    push_entry,
+    redaction::{Cause, redacted_path, rewrite_bundle},
 };
 use proptest::{prelude::*, sample::Index};
 

@@ -2,9 +2,11 @@
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    ConsistencyProof, EndorsementError, Failed, LeafIndex, Note, NoteSignature, NoteText, Policy,
-    PolicyDraft, PolicyError, PolicyWord, Receipt, ReceiptError, SubjectEntries, SubjectProof,
-    SubjectProofError, Subtree, SubtreeError, Tree, TreeSize, UnixSeconds, verify_subject,
+    ConsistencyProof, EndorsementError, Failed, LeafIndex, Note, NoteSignature, NoteText, Policy, Receipt,
+    ReceiptError, SubjectEntries, SubjectProof, SubjectProofError, Subtree, SubtreeError, Tree, TreeSize,
+    UnixSeconds,
+    policy::{PolicyDraft, PolicyError, PolicyWord},
+    verify_subject,
 };
 
 use super::council::{checkpoint, cosignature, cosigner_vkey, log_vkey, members, note, policy};

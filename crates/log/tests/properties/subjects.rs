@@ -4,8 +4,9 @@ use std::{collections::BTreeMap, convert::Infallible};
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    Checkpoint, EMPTY_ROOT, LeafIndex, Origin, SubjectEntries, SubjectMap, SubjectNode, SubjectNodes,
-    SubjectNodesMut, SubjectProof, SubjectProofError, SubjectRoot,
+    Checkpoint, EMPTY_ROOT, LeafIndex, Origin, SubjectEntries, SubjectMap, SubjectProof, SubjectProofError,
+    SubjectRoot,
+    subject::{SubjectNode, SubjectNodes, SubjectNodesMut},
 };
 use proptest::{collection::vec, prelude::*, sample::Index};
 

@@ -2,9 +2,9 @@
 
 use jurat_crypto::{Digest, KeyName, SignatureType, SigningKey, Vkey};
 use jurat_log::{
-    AddCheckpoint, AddCheckpointError, Checkpoint, ConsistencyProof, Cosigned, EMPTY_ROOT, Note,
-    NoteSignature, NoteVerifyError, Origin, ProofError, RecordError, Refusal, Stored, Tree, UnixSeconds,
-    Witness,
+    Checkpoint, ConsistencyProof, EMPTY_ROOT, Note, NoteSignature, NoteVerifyError, Origin, ProofError, Tree,
+    UnixSeconds, Witness,
+    witness::{AddCheckpoint, AddCheckpointError, Cosigned, RecordError, Refusal, Stored},
 };
 use proptest::prelude::*;
 
@@ -172,7 +172,7 @@ fn malformed_requests_are_told_apart() {
     let hashes = proof(5, 8).hashes().len() - 1;
     assert!(parse(with_hashes(63 - hashes)).is_ok());
     assert_eq!(parse(with_hashes(64 - hashes)), Err(AddCheckpointError::TooManyHashes));
-    let large = vec![b'\n'; jurat_log::MAX_ADD_CHECKPOINT_BYTES + 1];
+    let large = vec![b'\n'; jurat_log::witness::MAX_ADD_CHECKPOINT_BYTES + 1];
     assert_eq!(AddCheckpoint::parse(&large), Err(AddCheckpointError::TooLarge(large.len())));
 }
 

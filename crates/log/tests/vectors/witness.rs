@@ -3,8 +3,8 @@
 
 use jurat_crypto::{KeyName, SecretKey, SignatureType, SigningKey, VerifyingKey, Vkey};
 use jurat_log::{
-    AddCheckpoint, Checkpoint, ConsistencyProof, Cosigned, Note, ProofError, Refusal, Stored, UnixSeconds,
-    Witness,
+    Checkpoint, ConsistencyProof, Note, ProofError, UnixSeconds, Witness,
+    witness::{AddCheckpoint, Cosigned, Refusal, Stored},
 };
 use serde::Deserialize;
 

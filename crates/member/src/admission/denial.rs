@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use jurat_trust::{Payer, Rejection};
+use jurat_trust::{Rejection, quota::QuotaAccount};
 
 use jurat_council::OrderRefusal;
 
@@ -51,7 +51,7 @@ pub enum Denial {
     #[error("{}", advice_for(*payer))]
     Spent {
         /// The holder of the allowance.
-        payer: Payer,
+        payer: QuotaAccount,
         /// Time until it is renewed.
         wait: Duration,
     },
@@ -99,17 +99,17 @@ impl Denial {
     }
 }
 
-const fn advice_for(payer: Payer) -> &'static str {
+const fn advice_for(payer: QuotaAccount) -> &'static str {
     match payer {
-        Payer::Strangers => {
+        QuotaAccount::Strangers => {
             "today's allowance for strangers is used up: submit again after midnight UTC, or ask an admin of a known \
              federation to enrol your key ('jurat federation enrol --help')"
         }
-        Payer::Federation(_) => {
+        QuotaAccount::Federation(_) => {
             "your federation's allowance for today is used up: submit again after midnight UTC, or ask the council for \
              more ('jurat proposal create --allowance')"
         }
-        Payer::Guests => {
+        QuotaAccount::Guests => {
             "too many revocations arrive at once: submit again in a few seconds, or to another member"
         }
         _ => "today's allowance for such operations is used up: submit again after midnight UTC",

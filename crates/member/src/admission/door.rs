@@ -4,7 +4,10 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use jurat_council::judge_attestation;
 use jurat_log::Entry;
-use jurat_trust::{Act, MILLIS_PER_DAY, OrderedTime, Payer, Payers, Registry, Rejection, SignedOperation};
+use jurat_trust::{
+    Act, MILLIS_PER_DAY, OrderedTime, Registry, Rejection, SignedOperation,
+    quota::{QuotaAccount, QuotaAccounts},
+};
 
 use super::{Bill, Denial, Envelope, Hurdle, Records, Search, Terms, Writing, writing::MAX_LASTING_BYTES};
 use jurat_codec::EntryBytes;
@@ -18,38 +21,38 @@ const RATION_WAIT: Duration = Duration::from_secs(10);
 pub struct Door {
     pub(crate) terms: Arc<Terms>,
     /// The bytes of each payer's entries that were logged on the day of the terms.
-    pub(crate) used: BTreeMap<Payer, u64>,
+    pub(crate) used: BTreeMap<QuotaAccount, u64>,
     /// The bytes of records of standing that those entries have cost. Members of earlier releases don't count them, so
     /// they are never held against another member's entry.
-    pub(crate) records: BTreeMap<Payer, u64>,
+    pub(crate) records: BTreeMap<QuotaAccount, u64>,
     /// The bytes of each payer's entries in the pool.
-    pub(crate) waiting: BTreeMap<Payer, u64>,
+    pub(crate) waiting: BTreeMap<QuotaAccount, u64>,
     /// Time after midnight at which the allowances of an idle log are renewed, in milliseconds.
     pub(crate) renewal_delay: u64,
 }
 
 /// The verdict on an unchecked entry: its payer, if it needs one.
-pub type Screened = Result<Option<Payer>, Denial>;
+pub type Screened = Result<Option<QuotaAccount>, Denial>;
 
 impl Door {
     /// The policy, and the known federations.
     #[must_use]
-    pub fn payers(&self) -> &Payers {
+    pub fn payers(&self) -> &QuotaAccounts {
         &self.terms.payers
     }
 
     /// Returns the bytes of a payer's entries that wait or were logged today, with their records. `wall` is the calendar,
     /// in milliseconds.
     #[must_use]
-    pub fn taken(&self, payer: Payer, wall: u64) -> u64 {
+    pub fn taken(&self, payer: QuotaAccount, wall: u64) -> u64 {
         self.taken_by_entries(payer, wall) + self.today(&self.records, payer, wall)
     }
 
-    fn taken_by_entries(&self, payer: Payer, wall: u64) -> u64 {
+    fn taken_by_entries(&self, payer: QuotaAccount, wall: u64) -> u64 {
         self.today(&self.used, payer, wall) + self.waiting.get(&payer).copied().unwrap_or(0)
     }
 
-    fn today(&self, counts: &BTreeMap<Payer, u64>, payer: Payer, wall: u64) -> u64 {
+    fn today(&self, counts: &BTreeMap<QuotaAccount, u64>, payer: QuotaAccount, wall: u64) -> u64 {
         let is_today = wall.saturating_sub(self.renewal_delay) < self.terms.end_of_day();
         counts.get(&payer).copied().filter(|_| is_today).unwrap_or(0)
     }
@@ -75,8 +78,8 @@ impl Door {
         if taken + ahead + bytes > allowance { Err(self.spent(payer, wall)) } else { Ok(()) }
     }
 
-    pub(crate) fn spent(&self, payer: Payer, wall: u64) -> Denial {
-        if payer == Payer::Guests {
+    pub(crate) fn spent(&self, payer: QuotaAccount, wall: u64) -> Denial {
+        if payer == QuotaAccount::Guests {
             return Denial::Spent { payer, wait: RATION_WAIT };
         }
 
@@ -90,9 +93,9 @@ impl Door {
     pub fn is_quick(&self, entry: &EntryBytes, registry: &Registry) -> bool {
         let payers = self.payers();
         let parses_strangers = (!payers.policy.free_text || entry.0.len() > MAX_LASTING_BYTES)
-            && payers.allowance(Payer::Strangers) > 0;
+            && payers.allowance(QuotaAccount::Strangers) > 0;
         Envelope::read(&entry.0).is_some_and(|envelope| match payers.of_key(registry, &envelope.key) {
-            Payer::Strangers => !parses_strangers,
+            QuotaAccount::Strangers => !parses_strangers,
             _ => envelope.is_plainly_named(),
         })
     }
@@ -135,13 +138,13 @@ impl Door {
 
         let bill = self.terms.bill(&writing, records);
         if let Err(denial) = self.terms.permit(&writing, bill) {
-            let is_as_stranger = bill.payer == Some(Payer::Strangers);
+            let is_as_stranger = bill.payer == Some(QuotaAccount::Strangers);
             let fault = is_as_stranger.then(|| fault_of(&writing, records.registry, wall)).flatten();
             return Err(fault.map_or(denial, |fault| Denial::Futile(fault.into())));
         }
 
         // Members don't hold each other to this limit, since an older one would wait in vain for its clients' entries.
-        if bill.payer == Some(Payer::Strangers)
+        if bill.payer == Some(QuotaAccount::Strangers)
             && !self.terms.is_open()
             && let excess @ 1.. = writing.lasting_excess()
         {

@@ -6,7 +6,7 @@ use data_encoding::BASE64;
 use jurat_crypto::SignatureType;
 use jurat_log::{
     Attestation, Entry, Redaction, STATEMENT_PAYLOAD_TYPE, SearchTerm, Statement, Subject, WITHDRAWAL_TYPE,
-    is_attestation, is_erasable, validate_attestation,
+    is_attestation, redaction::is_erasable, validate_attestation,
 };
 use jurat_trust::{Act, CheckedOperation, KeyBytes};
 use memchr::memmem;

@@ -13,7 +13,7 @@ use std::{
 
 use jurat_crypto::Digest;
 use jurat_pbft::{ReplicaId, RequestDigest, Sequence};
-use jurat_trust::{Payer, RulesVersion};
+use jurat_trust::{RulesVersion, quota::QuotaAccount};
 
 use super::{Core, intake::Origin, rations::Rations};
 use crate::{
@@ -144,7 +144,7 @@ impl<L: Ledger> Core<L> {
             self.take_ration(self.replica.id(), entry, Purpose::Await).then_some(Bill::FREE).ok_or(denial)
         })?;
         // A commitment needs no margin, since its holders submit it until it is logged.
-        if bill.payer != Some(Payer::Commitments) {
+        if bill.payer != Some(QuotaAccount::Commitments) {
             self.meter.door.require_room(bill, 0, entry.bytes().0.len() as u64, self.now.wall.0)?;
         }
         self.note_waiting(entry, bill);
@@ -183,7 +183,7 @@ impl<L: Ledger> Core<L> {
 
     /// Returns true if a batch may name a logged entry again, as an honest one rarely does.
     pub(super) fn may_name_again(&self, request: &RequestDigest) -> bool {
-        !self.is_spent(&self.meter.door.terms, Payer::Repeats, Purpose::Vote)
+        !self.is_spent(&self.meter.door.terms, QuotaAccount::Repeats, Purpose::Vote)
             || self.replica.is_wanted_by_quorum(request)
     }
 
@@ -263,7 +263,7 @@ impl<L: Ledger> Core<L> {
         }
     }
 
-    fn is_spent(&self, terms: &Terms, payer: Payer, purpose: Purpose) -> bool {
+    fn is_spent(&self, terms: &Terms, payer: QuotaAccount, purpose: Purpose) -> bool {
         terms.spent.contains(&payer)
             && self.now.wall.0.saturating_sub(purpose.renewal_delay(&self.limits)) < terms.end_of_day()
     }

@@ -7,7 +7,7 @@
 //! lengthen the chain, or adopt other rules.
 
 use jurat_crypto::Digest;
-use jurat_trust::{Act, CheckedOperation, ERASE, FederationId, Payer};
+use jurat_trust::{Act, CheckedOperation, ERASE, FederationId, quota::QuotaAccount};
 
 use super::Core;
 use crate::{CheckedEntry, Ledger, admission::Denial, pool::Account, validation::Content};
@@ -91,7 +91,7 @@ impl<L: Ledger> Core<L> {
         let payers = self.meter.door.payers();
         let is_first = payers.is_first_revocation(&self.registry, operation);
         match payers.of_operation(&self.registry, operation) {
-            Payer::Admins(_) => Place::Known { federation, is_first },
+            QuotaAccount::Admins(_) => Place::Known { federation, is_first },
             _ if is_first => Place::First(federation),
             _ => Place::Repeat,
         }

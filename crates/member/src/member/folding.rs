@@ -6,11 +6,16 @@
 
 use std::{cell::Cell, collections::BTreeSet, sync::Arc};
 
-use jurat_council::{Earlier, Recorder, judge_attestation, judge_subjects, standing_in, standing_subject};
+use jurat_council::{
+    judge_attestation, judge_subjects,
+    standing::{Earlier, Recorder, standing_in, standing_subject},
+};
 use jurat_crypto::Digest;
 use jurat_log::UnixMillis;
 use jurat_pbft::{Batch, RequestDigest, Sequence};
-use jurat_trust::{CheckedOperation, KeyBytes, Notice, OrderedTime, Registry, RulesVersion, Topic};
+use jurat_trust::{
+    CheckedOperation, KeyBytes, OrderedTime, Registry, RevocationNotice, RulesVersion, standing::Topic,
+};
 
 use super::Core;
 use crate::{CheckedEntry, Halt, Ledger, validation::Content};
@@ -73,7 +78,7 @@ impl CheckedEntry {
     /// Returns true if the entry takes the date back from this revocation of its signer.
     #[doc(hidden)]
     #[must_use]
-    pub fn takes_date_back(&self, registry: &Registry, known: &Notice) -> bool {
+    pub fn takes_date_back(&self, registry: &Registry, known: &RevocationNotice) -> bool {
         matches!(self.content(), Content::Operation(checked) if registry.takes_date_back(checked.operation(), known))
     }
 

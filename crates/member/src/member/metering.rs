@@ -8,7 +8,10 @@ use std::{
 use jurat_crypto::Digest;
 use jurat_log::UnixMillis;
 use jurat_pbft::{Batch, Epoch, Sequence};
-use jurat_trust::{KeyBytes, OrderedTime, Payer, Payers, Registry, SequenceDomain};
+use jurat_trust::{
+    KeyBytes, OrderedTime, Registry, SequenceDomain,
+    quota::{QuotaAccount, QuotaAccounts},
+};
 
 use super::{Core, admitting::Purpose};
 use crate::{
@@ -45,7 +48,7 @@ pub(super) struct Meter {
 
 impl Meter {
     pub(super) fn new(registry: &Registry, history: &CouncilHistory, limits: &Limits, usage: Usage) -> Self {
-        let payers = Payers::of(registry, history.roster(history.epoch()), usage.as_of);
+        let payers = QuotaAccounts::of(registry, history.roster(history.epoch()), usage.as_of);
         let spent = spent(&payers, &usage.bytes, limits);
         let door = Door {
             terms: Arc::new(Terms { payers, spent }),
@@ -72,7 +75,7 @@ impl Meter {
         self.ended.iter().rev().map(|ended| &*ended.terms)
     }
 
-    fn charge(&mut self, payer: Payer, bytes: usize) {
+    fn charge(&mut self, payer: QuotaAccount, bytes: usize) {
         *self.door.used.entry(payer).or_default() += bytes as u64;
         self.door.waiting.entry(payer).and_modify(|waiting| *waiting = waiting.saturating_sub(bytes as u64));
         self.has_changed = true;
@@ -81,7 +84,11 @@ impl Meter {
 
 /// Returns the payers that are a batch above their allowance. Members that accept entries at the same moment don't know
 /// of each other's, and this margin lets them keep their promises.
-fn spent(payers: &Payers, used: &BTreeMap<Payer, u64>, limits: &Limits) -> BTreeSet<Payer> {
+fn spent(
+    payers: &QuotaAccounts,
+    used: &BTreeMap<QuotaAccount, u64>,
+    limits: &Limits,
+) -> BTreeSet<QuotaAccount> {
     let limit = |payer| payers.allowance(payer).saturating_add(limits.consensus.max_batch_bytes as u64);
     used.iter().filter(|(payer, used)| **used >= limit(**payer)).map(|(payer, _)| *payer).collect()
 }
@@ -119,7 +126,7 @@ impl<L: Ledger> Core<L> {
         batch: &Batch,
         time: UnixMillis,
         entries: &[CheckedEntry],
-    ) -> BTreeMap<Digest, Payer> {
+    ) -> BTreeMap<Digest, QuotaAccount> {
         let mut payers = BTreeMap::new();
         self.follow_epoch();
         let terms = self.meter.door.terms.clone();
@@ -156,13 +163,17 @@ impl<L: Ledger> Core<L> {
 
         let repeats = batch.requests.len() - entries.len();
         if repeats > 0 {
-            self.meter.charge(Payer::Repeats, RECORD_BYTES + repeats * size_of::<Digest>());
+            self.meter.charge(QuotaAccount::Repeats, RECORD_BYTES + repeats * size_of::<Digest>());
         }
         payers
     }
 
     /// Charges the records of executed operations, given by leaf hash and size in bytes.
-    pub(super) fn charge_records(&mut self, payers: &BTreeMap<Digest, Payer>, records: &[(Digest, usize)]) {
+    pub(super) fn charge_records(
+        &mut self,
+        payers: &BTreeMap<Digest, QuotaAccount>,
+        records: &[(Digest, usize)],
+    ) {
         for (operation, bytes) in records {
             if let Some(payer) = payers.get(operation) {
                 *self.meter.door.records.entry(*payer).or_default() += *bytes as u64;
@@ -190,7 +201,7 @@ impl<L: Ledger> Core<L> {
 
     fn replace_terms(&mut self, sequence: Sequence, as_of: OrderedTime) {
         self.meter.epoch = self.history.epoch();
-        let payers = Payers::of(&self.registry, self.history.roster(self.meter.epoch), as_of);
+        let payers = QuotaAccounts::of(&self.registry, self.history.roster(self.meter.epoch), as_of);
         let spent = spent(&payers, &self.meter.door.used, &self.limits);
         let terms = std::mem::replace(&mut self.meter.door.terms, Arc::new(Terms { payers, spent }));
 

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use jurat_crypto::Digest;
 use jurat_gossip::{Budget, Verdict};
 use jurat_pbft::{ReplicaId, RequestDigest};
-use jurat_trust::Payer;
+use jurat_trust::quota::QuotaAccount;
 
 use super::{Core, admitting::Purpose};
 use crate::{CheckedEntry, Ledger, validation::Content};
@@ -24,7 +24,7 @@ const UNIT_BYTES: usize = 66;
 /// The rest of each ration, and the entries that were paid from one.
 #[derive(Debug, Default)]
 pub(super) struct Rations {
-    left: BTreeMap<(Payer, ReplicaId, Purpose), Budget>,
+    left: BTreeMap<(QuotaAccount, ReplicaId, Purpose), Budget>,
     /// Each entry has the strictest purpose for which it was paid, until it leaves the pool.
     pub(super) paid: BTreeMap<Digest, Purpose>,
 }
@@ -37,15 +37,15 @@ impl Rations {
 
 impl<L: Ledger> Core<L> {
     /// Returns the entry's payer, if members have rations beyond its allowance.
-    fn rationed_payer(&self, entry: &CheckedEntry, purpose: Purpose) -> Option<Payer> {
+    fn rationed_payer(&self, entry: &CheckedEntry, purpose: Purpose) -> Option<QuotaAccount> {
         let Content::Operation(operation) = entry.content() else {
-            return entry.is_commitment().then_some(Payer::Commitments);
+            return entry.is_commitment().then_some(QuotaAccount::Commitments);
         };
         let recent = self.meter.recent().filter(|_| purpose == Purpose::Vote);
         recent
             .chain([&*self.meter.door.terms])
             .map(|terms| terms.payers.of_operation(&self.registry, operation))
-            .find(|payer| *payer == Payer::Guests)
+            .find(|payer| *payer == QuotaAccount::Guests)
     }
 
     /// Returns true if a ration pays for the entry.

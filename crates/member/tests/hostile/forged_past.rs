@@ -3,7 +3,7 @@
 use jurat_codec::EntryBytes;
 use jurat_council::CouncilHistory;
 use jurat_crypto::{Digest, KeyUse, SigningKey};
-use jurat_log::{Cause, Erasure, LeafIndex, Redaction, Tombstone};
+use jurat_log::{Erasure, LeafIndex, Redaction, Tombstone, redaction::Cause};
 use jurat_member::{
     CheckedEntry, Core, DecidedBatch, Event, Frame, Keys, Ledger as _, Limits, Record, Sealed, Standing,
     Start, State,

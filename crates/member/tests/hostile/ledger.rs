@@ -7,7 +7,7 @@ use jurat_crypto::Digest;
 use jurat_exchange::LedgerError;
 use jurat_log::{Entry, InclusionProof, LeafIndex, SearchTerm, SubjectRoot, Tree, TreeSize, UnixMillis};
 use jurat_member::{Appended, CheckedEntry, Ledger};
-use jurat_trust::{KeyBytes, Notice, OrderedTime, SignedOperation};
+use jurat_trust::{KeyBytes, OrderedTime, RevocationNotice, SignedOperation};
 
 #[derive(Clone, Debug)]
 pub(crate) struct MemoryLedger {
@@ -98,13 +98,13 @@ impl Ledger for MemoryLedger {
         self.finds_revocations
     }
 
-    fn self_revocation(&self, key: &KeyBytes) -> Result<Option<Notice>, LedgerError> {
+    fn self_revocation(&self, key: &KeyBytes) -> Result<Option<RevocationNotice>, LedgerError> {
         assert!(self.finds_revocations);
         let mut with_key =
             self.items.values().rev().filter(|(bytes, _)| memchr::memmem::find(&bytes.0, &key.0).is_some());
         Ok(with_key.find_map(|(bytes, _)| {
             let Ok(Entry::RegistryOperation(operation)) = Entry::decode(&bytes.0) else { return None };
-            Notice::of(
+            RevocationNotice::of(
                 SignedOperation::decode(operation.as_bytes()).ok()?.operation(),
                 OrderedTime(crate::hostile::net::START),
             )
@@ -128,7 +128,7 @@ impl Ledger for MemoryLedger {
             }
             let index = LeafIndex::new(self.tree.size().value()).unwrap();
             self.items.insert(index, (bytes.clone(), time));
-            self.tree.append(jurat_log::item_hash(&bytes.0));
+            self.tree.append(jurat_log::redaction::item_hash(&bytes.0));
             assert!(self.entries.insert(leaf, (index, bytes)).is_none(), "logged twice");
         }
         Ok(Appended { size: self.tree.size(), root: self.tree.root() })

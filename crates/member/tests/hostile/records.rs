@@ -1,14 +1,14 @@
 //! Short operations with many records of standing: their payer is charged, and a batch has only one.
 
-use jurat_council::{Genesis, standing_subject};
+use jurat_council::{Genesis, standing::standing_subject};
 use jurat_crypto::{Digest, KeyUse, SigningKey};
 use jurat_log::Entry;
 use jurat_member::{CheckedEntry, Core, Denial, Event, Keys, Ledger as _, Limits, Sealed};
 use jurat_pbft::{BatchTime, Config, Now};
 use jurat_trust::{
     Act, Action, ActionType, Description, Draft, ERASE, FederationId, KeySet, KeyStanding, MILLIS_PER_DAY,
-    Name, NewTeam, OrderedTime, Payer, Registration, RevocationTerms, Rotation, RulesVersion, Settings,
-    TeamId, Topic, WriterMode, WriterPolicy,
+    Name, NewTeam, OrderedTime, Registration, RevocationTerms, Rotation, RulesVersion, Settings, TeamId,
+    WriterMode, WriterPolicy, quota::QuotaAccount, standing::Topic,
 };
 use proptest::{
     collection::vec,
@@ -98,7 +98,12 @@ impl Log {
     }
 
     fn charged(&self) -> u64 {
-        let payers = [Payer::Strangers, Payer::Guests, Payer::Admins(0), Payer::Federation(0)];
+        let payers = [
+            QuotaAccount::Strangers,
+            QuotaAccount::Guests,
+            QuotaAccount::Admins(0),
+            QuotaAccount::Federation(0),
+        ];
         payers.iter().map(|payer| self.core.door().taken(*payer, START + self.now)).sum()
     }
 
@@ -281,7 +286,7 @@ proptest! {
                 Step::Revoke { attestor, key, kind, rounds, at_once } => {
                     let chain = attestor.get(&log.chains).clone();
                     for _ in 0..rounds {
-                        let is_spent = log.core.door().taken(Payer::Strangers, START + log.now) >= ALLOWANCE;
+                        let is_spent = log.core.door().taken(QuotaAccount::Strangers, START + log.now) >= ALLOWANCE;
                         let is_repeat = !chain.iter().any(|key| log.works(key));
                         let burst = (0..at_once).map(|_| log.revocation(key.get(&chain), kind)).collect();
                         let logged = log.revoke(burst).logged;
@@ -354,7 +359,7 @@ fn records_close_the_door_to_clients_but_not_to_other_members() {
         net.hand_in(&[0, 1, 2], part);
         net.run(30);
     }
-    assert!(net.cores[&1].door().taken(Payer::Strangers, START + net.now) > ALLOWANCE + 2_000);
+    assert!(net.cores[&1].door().taken(QuotaAccount::Strangers, START + net.now) > ALLOWANCE + 2_000);
 
     let [of_client, of_member] = [0, 1].map(|number| attestation(number, 10));
     net.submit(1, &of_client);

@@ -11,7 +11,7 @@ use std::{
 };
 
 use jurat_crypto::{Digest, KeyName, NetworkId, SignatureType, SigningKey, Vkey};
-use jurat_gossip::{BootstrapManifest, Role};
+use jurat_gossip::peers::{BootstrapManifest, Role};
 use jurat_log::{Checkpoint, Note, Origin, TreeSize, UnixSeconds};
 use serde_json::Value;
 

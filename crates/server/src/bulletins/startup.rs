@@ -101,7 +101,7 @@ impl Bulletins {
             answers: AnswerCache::default(),
             clock,
             queue: Queue::default(),
-            patience: dir.patience(),
+            patience: dir.write_monitor(),
             services: OnceLock::new(),
             is_rolled_back: false.into(),
             theft_alarms: Mutex::default(),

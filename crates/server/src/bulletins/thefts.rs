@@ -9,12 +9,18 @@ use std::{
 };
 
 use data_encoding::HEXLOWER;
-use jurat_council::{CouncilHistory, Seat, standing_in, standing_subject};
+use jurat_council::{
+    CouncilHistory, Seat,
+    standing::{standing_in, standing_subject},
+};
 use jurat_crypto::VerifyingKey;
 use jurat_log::SearchTerm;
 use jurat_store::{LogError, LogReader};
 use jurat_text::Command;
-use jurat_trust::{KeyReport, OrderedTime, Revoker, Standing, Topic};
+use jurat_trust::{
+    KeyReport, OrderedTime, Revoker,
+    standing::{Standing, Topic},
+};
 use serde::{Deserialize, Serialize};
 use tracing::warn;
 

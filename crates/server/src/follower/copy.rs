@@ -13,7 +13,7 @@ use jurat_crypto::Digest;
 use jurat_engine::unix_millis;
 use jurat_log::{
     Checkpoint, LeafIndex, Note, Redaction, TILE_WIDTH, TileCoord, TileKind, TreeSize, UnixMillis,
-    may_have_redactions, split_bundle,
+    redaction::may_have_redactions, split_bundle,
 };
 use jurat_store::{Batch, LogEntry, LogError, LogStore};
 use tokio::sync::watch;

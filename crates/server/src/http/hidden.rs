@@ -11,7 +11,7 @@ use axum::{
 use jurat_api::RedactionList;
 use jurat_crypto::{Digest, NetworkId};
 use jurat_http::{Lane, Problem, Reads};
-use jurat_log::{Entry, LeafIndex, Redaction, TileCoord, TileKind, redacted_path};
+use jurat_log::{Entry, LeafIndex, Redaction, TileCoord, TileKind, redaction::redacted_path};
 use jurat_trust::{Act, ProposalId, SignedOperation};
 use prometheus_client::{collector::Collector, encoding::DescriptorEncoder};
 use serde_json::Value;

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use data_encoding::BASE64;
 use jurat_api::{LastEntry, SubjectAnswer, log_json::ProvenSubject};
-use jurat_council::standing_in;
+use jurat_council::standing::standing_in;
 use jurat_crypto::Digest;
 use jurat_http::Problem;
 use jurat_log::{
@@ -12,7 +12,7 @@ use jurat_log::{
     TreeSize,
 };
 use jurat_store::{LogError, MAX_FOUND};
-use jurat_trust::{OrderedTime, Topic};
+use jurat_trust::{OrderedTime, standing::Topic};
 
 use super::state::LogView;
 use crate::redactions::Withheld;

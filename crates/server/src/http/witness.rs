@@ -8,7 +8,7 @@ use axum::{
 };
 use jurat_crypto::Digest;
 use jurat_http::{Lane, Problem, Reads};
-use jurat_log::{Cosignatures, MAX_ADD_CHECKPOINT_BYTES};
+use jurat_log::witness::{Cosignatures, MAX_ADD_CHECKPOINT_BYTES};
 
 use super::read;
 use crate::witness::{NodeWitness, WitnessError};

@@ -4,7 +4,7 @@ use std::{fmt, sync::atomic::Ordering::Relaxed};
 
 use jurat_api::Allowance;
 use jurat_engine::{DiskSpace, Handle, unix_millis};
-use jurat_trust::{Payer, WriterMode};
+use jurat_trust::{WriterMode, quota::QuotaAccount};
 use prometheus_client::{
     encoding::{DescriptorEncoder, EncodeMetric as _},
     metrics::{MetricType, gauge::ConstGauge},
@@ -29,7 +29,7 @@ pub(super) fn allowances(member: &Handle) -> Vec<Allowance> {
         bytes: payers.allowance(payer),
         used: door.taken(payer, unix_millis()),
     };
-    [(None, Payer::Strangers)].into_iter().chain(known).map(allowance).collect()
+    [(None, QuotaAccount::Strangers)].into_iter().chain(known).map(allowance).collect()
 }
 
 /// Encodes a member's metrics of admission.

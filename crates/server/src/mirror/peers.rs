@@ -7,8 +7,8 @@ use std::{path::PathBuf, thread::sleep, time::Duration};
 use jurat_client::{base_url, without_passwords};
 use jurat_engine::unix_millis;
 use jurat_gossip::{
-    Address, Bucket, Failure, PeerFileError, PeerKey, PeerStore, PeersFull, Role, Source, SourceState,
-    Success,
+    Address, SourceState,
+    peers::{Bucket, Failure, PeerFileError, PeerKey, PeerStore, PeersFull, Role, Source, Success},
 };
 use jurat_log::UnixMillis;
 use jurat_store::{DiskError, MirrorDir, MirroredLog};

@@ -14,7 +14,8 @@ use jurat_crypto::Digest;
 use jurat_gossip::FollowOutput;
 use jurat_log::{
     Checkpoint, Erasure, LeafIndex, MAX_ENTRY_BYTES, Redaction, TILE_WIDTH, TileCoord, TileKind, TreeSize,
-    bundle_items, bundle_widths, item_hash, leaf_hash, may_have_redactions, rewrite_bundle,
+    leaf_hash,
+    redaction::{bundle_items, bundle_widths, item_hash, may_have_redactions, rewrite_bundle},
 };
 use jurat_store::{DiskError, MirrorWriter};
 use rand::seq::SliceRandom as _;

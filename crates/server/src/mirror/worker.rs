@@ -10,8 +10,8 @@ use jurat_client::{time::rfc3339, without_passwords};
 use jurat_council::{CouncilHistory, HistoryError};
 use jurat_engine::{Clock, unix_millis};
 use jurat_gossip::{
-    Bucket, FollowOutput, Follower, GetFailure, PeerKey, PeerStore, RequestId, StoredCheckpointError,
-    Supplier, SyncTimes,
+    FollowOutput, Follower, GetFailure, RequestId, StoredCheckpointError, Supplier, SyncTimes,
+    peers::{Bucket, PeerKey, PeerStore},
 };
 use jurat_log::{TileCoord, UnixMillis};
 use jurat_store::{DiskError, MirrorDir, MirrorDirError, MirrorWriter, MirroredLog};
@@ -160,7 +160,7 @@ impl Worker<'_> {
                     }
                     Ok(Event::Reached(url)) => {
                         if let Some(source) = self.log.sources().iter().position(|source| *source == url) {
-                            follower.end_rest(source);
+                            follower.end_backoff(source);
                         }
                         continue;
                     }

@@ -7,8 +7,11 @@ use hyper::{Request, StatusCode, body::Bytes};
 use jurat_client::{Line, outgoing::Outgoing, retry_after};
 use jurat_crypto::{KeyName, KeyUse, Seed, SigningKey};
 use jurat_log::{
-    AddCheckpoint, ConsistencyProof, Form, NotCosigned, Note, NoteSignature, TreeSize, WitnessAnswer,
-    WitnessClient, is_inside, join_plain, member_urls, plain_checkpoint_path, plain_text,
+    ConsistencyProof, Note, NoteSignature, TreeSize,
+    witness::{
+        AddCheckpoint, Form, NotCosigned, WitnessAnswer, WitnessClient, is_inside, join_plain, member_urls,
+        plain_checkpoint_path, plain_text,
+    },
 };
 use jurat_store::LogReader;
 use tokio::{task::JoinSet, time::timeout};

@@ -7,7 +7,7 @@ use std::{
 };
 
 use jurat_engine::Cosigners;
-use jurat_log::{Checkpoint, Note, NoteSignature, Origin, Policy, TreeSize, plain_cosignatures};
+use jurat_log::{Checkpoint, Note, NoteSignature, Origin, Policy, TreeSize, witness::plain_cosignatures};
 use jurat_pbft::Epoch;
 use jurat_store::{DiskError, LogError, LogReader, StdFs, WitnessDir};
 use tokio::{sync::Notify, time::timeout};

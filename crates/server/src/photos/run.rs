@@ -10,9 +10,9 @@ use std::{
 
 use jurat_api::{PhotoKind, PhotoList, PhotoStatement};
 use jurat_codec::MAX_ENCODED;
-use jurat_council::standing_in;
+use jurat_council::standing::standing_in;
 use jurat_crypto::{Digest, Vkey};
-use jurat_log::{Entry, LOOKUP_RUN, TreeSize};
+use jurat_log::{Entry, TreeSize, lookup::LOOKUP_RUN};
 use jurat_photo::{Hash, Row, Rows, Shape};
 use jurat_store::LogReader;
 use jurat_trust::KeyBytes;

@@ -14,7 +14,7 @@ use std::{
 };
 
 use jurat_crypto::Digest;
-use jurat_log::{LOOKUP_RUN, Redaction, key_and_payload};
+use jurat_log::{Redaction, key_and_payload, lookup::LOOKUP_RUN};
 use jurat_store::LogReader;
 use jurat_trust::KeyBytes;
 use tracing::warn;

@@ -3,7 +3,7 @@
 use std::fs;
 
 use jurat_crypto::{Digest, KeyName, NetworkId, SigningKey, Vkey};
-use jurat_log::{Attestation, Cause, Entry, LeafIndex, Redaction, Tombstone, UnixMillis};
+use jurat_log::{Attestation, Entry, LeafIndex, Redaction, Tombstone, UnixMillis, redaction::Cause};
 use jurat_store::{Batch, DataDir, LogEntry, LogStore, MemFs};
 
 use super::{tags::Filter, *};

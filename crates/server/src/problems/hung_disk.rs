@@ -6,21 +6,21 @@ use std::{
 };
 
 use jurat_api::{Trouble, Urgency};
-use jurat_store::{DataDir, Patience};
+use jurat_store::{DataDir, WriteMonitor};
 
 /// Time after which an unfinished write or sync is a problem.
 const MAX_WRITE: Duration = Duration::from_secs(15);
 
 /// The watch on a data directory's writes. It relies on the regular looks for the node's log.
 pub(crate) struct DiskWatch {
-    writes: Arc<Patience>,
+    writes: Arc<WriteMonitor>,
     /// The number of the oldest unfinished write, and the first look that saw it.
     oldest: Mutex<Option<(u64, Instant)>>,
 }
 
 impl DiskWatch {
     pub(crate) fn new(dir: &DataDir) -> Self {
-        Self { writes: dir.patience(), oldest: Mutex::default() }
+        Self { writes: dir.write_monitor(), oldest: Mutex::default() }
     }
 
     pub(crate) fn problem(&self) -> Option<Trouble> {

@@ -6,7 +6,7 @@ use jurat_api::PhotoSigners;
 use jurat_council::CouncilHistory;
 use jurat_crypto::Digest;
 use jurat_engine::Cosigners;
-use jurat_log::{Checkpoint, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize, redacted_path};
+use jurat_log::{Checkpoint, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize, redaction::redacted_path};
 use jurat_store::LogReader;
 use tokio::sync::watch;
 

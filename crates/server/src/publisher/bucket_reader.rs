@@ -1,7 +1,10 @@
 //! Reading a node's bucket with the node's keys, for a restoration or a trial. The bucket needn't be public.
 
 use hyper::StatusCode;
-use jurat_log::{TileCoord, TileKind, bundle_items, item_hash, redacted_path};
+use jurat_log::{
+    TileCoord, TileKind,
+    redaction::{bundle_items, item_hash, redacted_path},
+};
 
 use super::{
     CHECKPOINT, Place,

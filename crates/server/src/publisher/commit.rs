@@ -15,7 +15,9 @@
 use std::collections::BTreeSet;
 
 use jurat_log::{
-    Checkpoint, LOOKUP_RUN, Origin, TILE_WIDTH, TileCoord, TileKind, TreeSize, bundle_items, item_hash,
+    Checkpoint, Origin, TILE_WIDTH, TileCoord, TileKind, TreeSize,
+    lookup::LOOKUP_RUN,
+    redaction::{bundle_items, item_hash},
 };
 use tokio::sync::watch;
 use tracing::debug;

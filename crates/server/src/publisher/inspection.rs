@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use jurat_council::CouncilHistory;
 use jurat_log::{
-    Cause, LOOKUP_RUN, Note, Redaction, TILE_WIDTH, TileCoord, TileKind, TreeSize, bundle_items,
-    bundle_widths, leaf_hash, redacted_path,
+    Note, Redaction, TILE_WIDTH, TileCoord, TileKind, TreeSize, leaf_hash,
+    lookup::LOOKUP_RUN,
+    redaction::{Cause, bundle_items, bundle_widths, redacted_path},
 };
 use jurat_store::LogError;
 

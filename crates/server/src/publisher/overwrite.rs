@@ -2,7 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use jurat_log::{Checkpoint, TileCoord, TileKind, TreeSize, bundle_widths, redacted_path};
+use jurat_log::{
+    Checkpoint, TileCoord, TileKind, TreeSize,
+    redaction::{bundle_widths, redacted_path},
+};
 use tokio::sync::watch;
 use tracing::{info, warn};
 

@@ -10,7 +10,7 @@ use std::{
 
 use jurat_api::{PhotoKind, PhotoList, PhotoSigners};
 use jurat_crypto::Digest;
-use jurat_log::{LOOKUP_RUN, LeafIndex, Redaction, TreeSize};
+use jurat_log::{LeafIndex, Redaction, TreeSize, lookup::LOOKUP_RUN};
 use jurat_photo::{Row, Rows};
 use jurat_trust::KeyBytes;
 

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use jurat_api::{RedactedEntry, RedactionList};
 use jurat_crypto::Digest;
-use jurat_log::is_reason;
+use jurat_log::redaction::is_reason;
 use serde::{Deserialize, de::Error as _};
 use serde_json::{Error, json, value::RawValue};
 

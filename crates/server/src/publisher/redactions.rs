@@ -5,7 +5,10 @@
 
 use std::collections::BTreeSet;
 
-use jurat_log::{LeafIndex, TILE_WIDTH, TileCoord, TileKind, TreeSize, bundle_widths, redacted_path};
+use jurat_log::{
+    LeafIndex, TILE_WIDTH, TileCoord, TileKind, TreeSize,
+    redaction::{bundle_widths, redacted_path},
+};
 
 use super::{
     place::{Fetched, PublishError, Writer},

@@ -12,7 +12,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_log::{TILE_WIDTH, TileCoord, TileKind, TreeSize, bundle_widths};
+use jurat_log::{TILE_WIDTH, TileCoord, TileKind, TreeSize, redaction::bundle_widths};
 use jurat_store::LogError;
 
 use super::{

@@ -5,8 +5,9 @@ use std::{collections::BTreeSet, sync::Arc};
 use jurat_council::CouncilHistory;
 use jurat_engine::{Cosigners, Replication, Unreplicated};
 use jurat_log::{
-    Checkpoint, LOOKUP_RUN, LookupRun, Note, NoteText, Origin, SearchTerm, TileCoord, TileKind, TreeSize,
-    redacted_path,
+    Checkpoint, Note, NoteText, Origin, SearchTerm, TileCoord, TileKind, TreeSize,
+    lookup::{LOOKUP_RUN, LookupRun},
+    redaction::redacted_path,
 };
 use jurat_store::{LogError, LogReader};
 use tokio::sync::watch;

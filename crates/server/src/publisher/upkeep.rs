@@ -10,7 +10,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_log::{LOOKUP_RUN, TILE_WIDTH, TileCoord, TreeSize, bundle_widths};
+use jurat_log::{TILE_WIDTH, TileCoord, TreeSize, lookup::LOOKUP_RUN, redaction::bundle_widths};
 use tokio::{runtime::Handle, sync::watch, time::timeout};
 use tracing::warn;
 

@@ -2,7 +2,7 @@
 
 use std::fs::{self, File};
 
-use jurat_log::{LeafIndex, TileCoord, TileKind, redacted_path};
+use jurat_log::{LeafIndex, TileCoord, TileKind, redaction::redacted_path};
 use jurat_store::DiskError;
 use tracing::warn;
 

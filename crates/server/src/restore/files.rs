@@ -10,7 +10,7 @@ use jurat_client::{
 use jurat_council::CouncilHistory;
 use jurat_log::{
     Checkpoint, Fetch, MAX_ENTRY_BYTES, MAX_NOTE_BYTES, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize,
-    redacted_path,
+    redaction::redacted_path,
 };
 use tokio::runtime::{Builder, Runtime};
 

@@ -1,7 +1,10 @@
 //! The entries that have survived in a damaged bundle, or in a shorter version of it. Their leaf hashes prove them.
 
 use jurat_crypto::Digest;
-use jurat_log::{Redaction, TILE_WIDTH, TileCoord, item_hash, leaf_hash, redacted_path};
+use jurat_log::{
+    Redaction, TILE_WIDTH, TileCoord, leaf_hash,
+    redaction::{item_hash, redacted_path},
+};
 
 use super::{
     Files,
@@ -88,7 +91,7 @@ pub(super) fn versions<'a>(
 
 #[cfg(test)]
 mod tests {
-    use jurat_log::{Cause, Entry, LeafIndex, PrivateCommitment, Tombstone, push_entry};
+    use jurat_log::{Entry, LeafIndex, PrivateCommitment, Tombstone, push_entry, redaction::Cause};
 
     use super::*;
 

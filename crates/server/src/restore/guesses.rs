@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use jurat_crypto::Digest;
-use jurat_log::item_hash;
+use jurat_log::redaction::item_hash;
 
 use super::fragments::{FIRST_BYTE, split_item};
 

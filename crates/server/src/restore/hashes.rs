@@ -8,7 +8,8 @@ use std::{
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    Checkpoint, LogReader, TILE_WIDTH, Tile, TileCoord, TileKind, TreeSize, bundle_widths, item_hash,
+    Checkpoint, LogReader, TILE_WIDTH, Tile, TileCoord, TileKind, TreeSize,
+    redaction::{bundle_widths, item_hash},
     split_bundle,
 };
 

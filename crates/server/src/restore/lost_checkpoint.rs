@@ -5,7 +5,8 @@
 
 use jurat_council::CouncilHistory;
 use jurat_log::{
-    BatchStamp, Checkpoint, MAX_NOTE_BYTES, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize, redacted_path,
+    BatchStamp, Checkpoint, MAX_NOTE_BYTES, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize,
+    redaction::redacted_path,
 };
 
 use super::{

@@ -3,7 +3,10 @@
 use std::{cell::RefCell, collections::BTreeMap};
 
 use jurat_crypto::Digest;
-use jurat_log::{Cause, Checkpoint, LeafIndex, Redaction, TILE_WIDTH, TreeSize, bundle_widths};
+use jurat_log::{
+    Checkpoint, LeafIndex, Redaction, TILE_WIDTH, TreeSize,
+    redaction::{Cause, bundle_widths},
+};
 
 use super::{Remains, fragments, opened::OpenedCopy};
 use crate::{redactions::Withheld, salvage::LogCopy};

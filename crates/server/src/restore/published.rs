@@ -11,8 +11,9 @@ use std::{
 use jurat_client::without_passwords;
 use jurat_council::{CouncilHistory, EpochStep, MAX_HISTORY_BYTES};
 use jurat_log::{
-    BatchStamp, Cause, Checkpoint, LeafIndex, MAX_NOTE_BYTES, Note, Redaction, TILE_WIDTH, TileCoord,
-    TileKind, TreeSize, UnixMillis, redacted_path,
+    BatchStamp, Checkpoint, LeafIndex, MAX_NOTE_BYTES, Note, Redaction, TILE_WIDTH, TileCoord, TileKind,
+    TreeSize, UnixMillis,
+    redaction::{Cause, redacted_path},
 };
 
 use super::{

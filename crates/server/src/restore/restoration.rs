@@ -4,7 +4,7 @@ use std::{path::Path, rc::Rc};
 
 use jurat_api::{RedactedEntry, counts, time::rfc3339};
 use jurat_council::CouncilHistory;
-use jurat_log::{BatchStamp, LeafIndex, TreeSize, UnixMillis, is_reason};
+use jurat_log::{BatchStamp, LeafIndex, TreeSize, UnixMillis, redaction::is_reason};
 use jurat_store::LogReader;
 
 use super::{

@@ -2,8 +2,8 @@
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    Checkpoint, Fetch, MAX_NOTE_BYTES, Note, TILE_WIDTH, TileCoord, TileKind, item_hash, leaf_hash,
-    split_bundle,
+    Checkpoint, Fetch, MAX_NOTE_BYTES, Note, TILE_WIDTH, TileCoord, TileKind, leaf_hash,
+    redaction::item_hash, split_bundle,
 };
 
 use super::files::{LogFiles, MAX_BUNDLE_BYTES, encode_bundle};

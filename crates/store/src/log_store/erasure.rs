@@ -9,7 +9,10 @@ use std::{
 };
 
 use jurat_crypto::Digest;
-use jurat_log::{Erasure, LeafIndex, Redaction, TILE_WIDTH, Tombstone, bundle_widths, rewrite_bundle};
+use jurat_log::{
+    Erasure, LeafIndex, Redaction, TILE_WIDTH, Tombstone,
+    redaction::{bundle_widths, rewrite_bundle},
+};
 
 use super::{LogEntry, LogError, LogReader, LogStore, MAX_FOUND};
 

@@ -4,8 +4,8 @@ use std::{collections::BTreeSet, path::PathBuf};
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    LeafIndex, RightEdge, SubjectBatch, SubjectRow, SubjectTrie, TILE_WIDTH, Tile, TileCoord, TileKind,
-    TreeSize, split_bundle,
+    LeafIndex, RightEdge, TILE_WIDTH, Tile, TileCoord, TileKind, TreeSize, split_bundle,
+    subject::{SubjectBatch, SubjectRow, SubjectTrie},
 };
 
 use super::{

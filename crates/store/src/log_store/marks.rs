@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 
 use jurat_crypto::Digest;
 use jurat_log::{Entry, LeafIndex, SearchTerm, is_attestation};
-use jurat_trust::{KeyBytes, Notice, OrderedTime, SignedOperation, envelope_mark, revocation_mark};
+use jurat_trust::{KeyBytes, OrderedTime, RevocationNotice, SignedOperation, envelope_mark, revocation_mark};
 use memchr::memmem::Finder;
 
 use super::{LogError, LogReader};
@@ -46,14 +46,14 @@ fn short_operation(entry: &[u8]) -> Option<SignedOperation> {
 
 impl LogReader {
     /// Returns a key's revocation of itself, if one took effect.
-    pub fn self_revocation(&self, key: &KeyBytes) -> Result<Option<Notice>, LogError> {
+    pub fn self_revocation(&self, key: &KeyBytes) -> Result<Option<RevocationNotice>, LogError> {
         let mark = SearchTerm::Attestor(revocation_mark(key));
         let found = self.find(mark, LeafIndex::default(), 2)?;
         let Some(&index) = found.first() else { return Ok(None) };
 
         let at = OrderedTime(self.batch_of(index)?.time.0);
-        let first =
-            short_operation(&self.entry(index)?).and_then(|signed| Notice::of(signed.operation(), at));
+        let first = short_operation(&self.entry(index)?)
+            .and_then(|signed| RevocationNotice::of(signed.operation(), at));
         // A second revocation can only take the date back.
         Ok(first.map(|notice| if found.len() > 1 { notice.undated() } else { notice }))
     }

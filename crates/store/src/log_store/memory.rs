@@ -5,7 +5,9 @@ use std::{
     sync::Arc,
 };
 
-use jurat_log::{LeafIndex, RightEdge, SubjectBatch, SubjectRoot, Tile, TileCoord, TreeSize, UnixMillis};
+use jurat_log::{
+    LeafIndex, RightEdge, SubjectRoot, Tile, TileCoord, TreeSize, UnixMillis, subject::SubjectBatch,
+};
 
 use super::{
     Batch, LogEntry, LogError, LogHead, MAX_UNFLUSHED_BYTES, SequenceRecord,

@@ -3,8 +3,8 @@
 //! This is also the conversion of every older index. Each step is committed, so an interrupted rebuild continues.
 
 use jurat_log::{
-    Erasure, LeafIndex, Redaction, SubjectBatch, SubjectTrie, TILE_WIDTH, Tile, TileCoord, TileKind,
-    TreeSize, leaf_hash, split_bundle,
+    Erasure, LeafIndex, Redaction, TILE_WIDTH, Tile, TileCoord, TileKind, TreeSize, leaf_hash, split_bundle,
+    subject::{SubjectBatch, SubjectTrie},
 };
 use tracing::{info, warn};
 

@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
-use jurat_log::{ExpandedTile, SubjectTrie, TILE_WIDTH, TileCoord, TileKind, TreeSize};
+use jurat_log::{ExpandedTile, TILE_WIDTH, TileCoord, TileKind, TreeSize, subject::SubjectTrie};
 
 use super::{
     Damage, LogError,

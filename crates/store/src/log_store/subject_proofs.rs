@@ -11,8 +11,8 @@ use std::{
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    LeafIndex, SubjectProof, SubjectRoot, SubjectRow, SubjectRows, SubjectTop, TreeSize, TrieNode,
-    prove_subject,
+    LeafIndex, SubjectProof, SubjectRoot, TreeSize,
+    subject::{SubjectRow, SubjectRows, SubjectTop, TrieNode, prove_subject},
 };
 
 use super::{LogError, LogReader, shared::Shared};

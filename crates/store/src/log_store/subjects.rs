@@ -1,7 +1,10 @@
 //! The rows of entries' search terms, and the subject map's view of them.
 
 use jurat_crypto::Digest;
-use jurat_log::{LeafIndex, SearchTerm, SubjectBatch, SubjectRow, SubjectRows};
+use jurat_log::{
+    LeafIndex, SearchTerm,
+    subject::{SubjectBatch, SubjectRow, SubjectRows},
+};
 
 use super::{
     LogEntry, LogError,

@@ -2,7 +2,10 @@
 //! instead of taking them for forgeries.
 
 use jurat_crypto::Digest;
-use jurat_log::{Origin, TileCoord, first_redaction, redacted_path};
+use jurat_log::{
+    Origin, TileCoord,
+    redaction::{first_redaction, redacted_path},
+};
 
 use super::{MAX_TILE_BYTES, MirrorDir, MirrorWriter};
 use crate::{DiskError, evidence_files::replace, vfs::sync_parent};

@@ -25,7 +25,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The switch that makes a data directory's writers wait for room. It is off at first.
 #[derive(Debug, Default)]
-pub struct Patience {
+pub struct WriteMonitor {
     is_on: AtomicBool,
     waiting: AtomicUsize,
     next_write: AtomicU64,
@@ -33,7 +33,7 @@ pub struct Patience {
     unfinished: Mutex<BTreeSet<u64>>,
 }
 
-impl Patience {
+impl WriteMonitor {
     /// Turns waiting on or off. Without it, a write to a full disk fails, even one that is waiting already.
     pub fn set(&self, is_on: bool) {
         self.is_on.store(is_on, Relaxed);
@@ -85,11 +85,11 @@ impl Patience {
     }
 }
 
-/// A file system or a file that obeys a [`Patience`].
+/// A file system or a file that obeys a [`WriteMonitor`].
 #[derive(Clone, Debug)]
 pub(crate) struct Patient<T> {
     pub(crate) inner: T,
-    pub(crate) patience: Arc<Patience>,
+    pub(crate) monitor: Arc<WriteMonitor>,
 }
 
 impl Patient<Arc<dyn Vfs>> {
@@ -97,7 +97,7 @@ impl Patient<Arc<dyn Vfs>> {
         &self,
         open: impl Fn() -> Result<Box<dyn VfsFile>, DiskError>,
     ) -> Result<Box<dyn VfsFile>, DiskError> {
-        Ok(Box::new(Patient { inner: self.patience.retry(open)?, patience: self.patience.clone() }))
+        Ok(Box::new(Patient { inner: self.monitor.retry(open)?, monitor: self.monitor.clone() }))
     }
 }
 
@@ -131,19 +131,19 @@ impl Vfs for Patient<Arc<dyn Vfs>> {
     }
 
     fn rename(&self, from: &Path, to: &Path) -> Result<(), DiskError> {
-        self.patience.retry(|| self.inner.rename(from, to))
+        self.monitor.retry(|| self.inner.rename(from, to))
     }
 
     fn remove_file(&self, path: &Path) -> Result<(), DiskError> {
-        self.patience.retry(|| self.inner.remove_file(path))
+        self.monitor.retry(|| self.inner.remove_file(path))
     }
 
     fn create_dir_all(&self, path: &Path) -> Result<(), DiskError> {
-        self.patience.retry(|| self.inner.create_dir_all(path))
+        self.monitor.retry(|| self.inner.create_dir_all(path))
     }
 
     fn remove_dir(&self, path: &Path) -> Result<(), DiskError> {
-        self.patience.retry(|| self.inner.remove_dir(path))
+        self.monitor.retry(|| self.inner.remove_dir(path))
     }
 
     fn list(&self, path: &Path) -> Result<Vec<String>, DiskError> {
@@ -151,15 +151,15 @@ impl Vfs for Patient<Arc<dyn Vfs>> {
     }
 
     fn sync_dir(&self, path: &Path) -> Result<(), DiskError> {
-        self.patience.watch(|| self.inner.sync_dir(path))
+        self.monitor.watch(|| self.inner.sync_dir(path))
     }
 
     fn sync_files(&self, files: &[Box<dyn VfsFile>]) -> Result<(), DiskError> {
-        self.patience.watch(|| self.inner.sync_files(files))
+        self.monitor.watch(|| self.inner.sync_files(files))
     }
 
     fn sync_dirs(&self, dirs: &[&Path]) -> Result<(), DiskError> {
-        self.patience.watch(|| self.inner.sync_dirs(dirs))
+        self.monitor.watch(|| self.inner.sync_dirs(dirs))
     }
 
     fn try_lock(&self, path: &Path) -> Result<Option<Lock>, DiskError> {
@@ -177,18 +177,18 @@ impl VfsFile for Patient<Box<dyn VfsFile>> {
     }
 
     fn write_at(&self, offset: u64, data: &[u8]) -> Result<(), DiskError> {
-        self.patience.retry(|| self.inner.write_at(offset, data))
+        self.monitor.retry(|| self.inner.write_at(offset, data))
     }
 
     fn set_len(&self, len: u64) -> Result<(), DiskError> {
-        self.patience.retry(|| self.inner.set_len(len))
+        self.monitor.retry(|| self.inner.set_len(len))
     }
 
     fn sync(&self) -> Result<(), DiskError> {
-        self.patience.watch(|| self.inner.sync())
+        self.monitor.watch(|| self.inner.sync())
     }
 
     fn begin_sync(&self) {
-        self.patience.watch(|| self.inner.begin_sync());
+        self.monitor.watch(|| self.inner.begin_sync());
     }
 }

@@ -1,8 +1,9 @@
 //! Compares the registry with the model, record by record and query by query.
 
 use jurat_trust::{
-    Health, Outcome, Parameter, Payers, ProposalStatus, Registry, Relationship, Risk, RulesVersion,
-    Status as RealStatus,
+    Outcome, Parameter, ProposalStatus, Registry, Relationship, RulesVersion, Status as RealStatus,
+    collusion::{Health, Risk},
+    quota::QuotaAccounts,
 };
 use proptest::{prop_assert, prop_assert_eq, test_runner::TestCaseError};
 
@@ -73,7 +74,7 @@ fn allowances(registry: &Registry, model: &Model) -> Same {
     }
     let founders = model.federations.keys().filter(|name| crate::model::moves::is_founder(name));
     let roster = founders.map(|name| ((&public(&admin_key(name))).into(), true)).collect();
-    let payers = Payers::of(registry, roster, registry.time());
+    let payers = QuotaAccounts::of(registry, roster, registry.time());
 
     for (label, key) in &model.keys {
         let name = &key.federation;
@@ -86,7 +87,7 @@ fn allowances(registry: &Registry, model: &Model) -> Same {
     Ok(())
 }
 
-fn rates(view: &jurat_trust::FederationView, name: &str, model: &Model) -> Same {
+fn rates(view: &jurat_trust::view::FederationView, name: &str, model: &Model) -> Same {
     let made = || model.proposals.iter().filter(|proposal| proposal.by == name);
     prop_assert_eq!(view.proposal_count as usize, made().count());
     let approved = made().filter(|proposal| proposal.stand == Stand::Approved).count();

@@ -2,8 +2,8 @@
 
 use jurat_crypto::{Digest, KeyName};
 use jurat_trust::{
-    Act, Action, ActionError, CouncilSeat, DecodeError, Event, KeyBytes, MAX_ACCUSATION_BYTES, NewMember,
-    Operation, Outcome, Parameter, PolicyChange, PolicyError, Rejection, Status,
+    Act, Action, ActionError, DecodeError, Event, KeyBytes, MAX_ACCUSATION_BYTES, NewMember, Operation,
+    Outcome, Parameter, PolicyChange, PolicyError, Rejection, Status, view::CouncilSeat,
 };
 
 use crate::rules::world::{World, admin_key, fed, public, trust};

@@ -1,6 +1,9 @@
 //! Detection of collusion, which covers 30 days and compares ids exactly.
 
-use jurat_trust::{Act, Action, Event, Health, Parameter, PolicyChange, ProposalId, Rejection, Risk};
+use jurat_trust::{
+    Act, Action, Event, Parameter, PolicyChange, ProposalId, Rejection,
+    collusion::{Health, Risk},
+};
 
 use crate::rules::world::{World, fed, registration, score};
 

@@ -1,9 +1,11 @@
 //! The fifth rules: votes by seats, the way to them, and collusion.
 
 use jurat_trust::{
-    Act, Action, ActionType, Admission, BULLETIN_PRICE, ERASE, Event, Health, Operation, OrderedTime,
-    Outcome, Parameter, Payer, Payers, PolicyChange, ProposalId, ProposalStatus, Proposals, Registry,
-    Rejection, RulesVersion, TeamId, WitnessRule, WriterMode, WriterSetting,
+    Act, Action, ActionType, Admission, BULLETIN_PRICE, ERASE, Event, Operation, OrderedTime, Outcome,
+    Parameter, PolicyChange, ProposalId, ProposalStatus, Proposals, Registry, Rejection, RulesVersion,
+    TeamId, WitnessRule, WriterMode, WriterSetting,
+    collusion::Health,
+    quota::{QuotaAccount, QuotaAccounts},
 };
 
 use crate::rules::{
@@ -155,13 +157,13 @@ fn nobody_else_can_spend_the_allowance_for_the_ballots_of_a_seat() {
     let mut world = founded(4);
     seat(&mut world, &["a", "b", "x", "y"], &["c", "d"]);
     let id = suspend(&mut world, "a", "e").unwrap();
-    let payers = Payers::of(&world.registry, world.registry.roster().unwrap().clone(), world.now);
+    let payers = QuotaAccounts::of(&world.registry, world.registry.roster().unwrap().clone(), world.now);
     let payer =
         |keys: &[String]| payers.of_operation(&world.registry, &signed(Operation::ballot(id, true), keys));
 
     let [x, y, former] = ["x", "y", "c"].map(|name| payer(&[admin_key(name)]));
-    assert!(matches!((x, y), (Payer::Ballots(x), Payer::Ballots(y)) if x != y));
-    assert_eq!([former, payer(&["x", "z"].map(admin_key))], [Payer::Strangers; 2]);
+    assert!(matches!((x, y), (QuotaAccount::Ballots(x), QuotaAccount::Ballots(y)) if x != y));
+    assert_eq!([former, payer(&["x", "z"].map(admin_key))], [QuotaAccount::Strangers; 2]);
 }
 
 #[test]

@@ -1,7 +1,8 @@
 //! The forecast of refusals, held against the refusals themselves.
 
 use jurat_trust::{
-    Action, Bar, MILLIS_PER_DAY, OrderedTime, Parameter, PolicyChange, ProposalId, Rejection, RulesVersion,
+    Action, MILLIS_PER_DAY, OrderedTime, Parameter, PolicyChange, ProposalId, Rejection, RulesVersion,
+    collusion::Bar,
 };
 use proptest::prelude::{ProptestConfig, any, prop, proptest};
 

@@ -1,7 +1,8 @@
 //! The fourth rules: adoption, admission, witnesses and collusion.
 
 use jurat_trust::{
-    Act, Action, Admission, Health, Outcome, ProposalId, Registry, Rejection, RulesVersion, WitnessRule,
+    Act, Action, Admission, Outcome, ProposalId, Registry, Rejection, RulesVersion, WitnessRule,
+    collusion::Health,
 };
 
 use crate::rules::world::{World, fed, network, trust};

@@ -1,6 +1,6 @@
 //! Trust is earned: caps, steps, and the limits of establishing it again.
 
-use jurat_trust::{Act, Event, NextLevel, Rejection, Relationship};
+use jurat_trust::{Act, Event, Rejection, Relationship, view::NextLevel};
 
 use crate::rules::world::{World, fed, score, trust};
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use jurat_api::{MAX_PHOTO_KEYS, PHOTO_PAGE_ROWS, PhotoKind, PhotoList, PhotoSigner, PhotoSigners};
 use jurat_crypto::Digest;
-use jurat_log::{Checkpoint, LOOKUP_RUN, MAX_NOTE_BYTES, Note};
+use jurat_log::{Checkpoint, MAX_NOTE_BYTES, Note, lookup::LOOKUP_RUN};
 use jurat_photo::{Row, Rows};
 use jurat_trust::{FederationId, KeyBytes};
 

@@ -4,7 +4,7 @@ use std::{path::Path, sync::Arc};
 
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_log::{Attestation, EndorsementError, Failed, Receipt, verify_receipt_with};
-use jurat_trust::{FederationId, KeyBytes, KeyRole, Term};
+use jurat_trust::{FederationId, KeyBytes, KeyRole, standing::Term};
 
 use super::{
     advice::Advice,

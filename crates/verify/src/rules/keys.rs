@@ -14,7 +14,10 @@ use jurat_api::{
 };
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_log::{Checkpoint, UnixMillis};
-use jurat_trust::{FederationId, KeyBytes, KeyRecord, KeyRole, Revoker, Status, Term};
+use jurat_trust::{
+    FederationId, KeyBytes, KeyRole, Revoker, Status,
+    standing::{KeyRecord, Term},
+};
 
 use crate::{
     Failure,

@@ -5,8 +5,9 @@ use std::collections::{BTreeSet, VecDeque};
 use jurat_api::RedactionList;
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::{
-    Attestation, Entry, Fetch as _, LOOKUP_RUN, MAX_LOOKUP_BYTES, Redaction, SearchTerm, TILE_WIDTH,
-    looked_up, lookup_path, validate_attestation, withdrawal_subject,
+    Attestation, Entry, Fetch as _, Redaction, SearchTerm, TILE_WIDTH,
+    lookup::{LOOKUP_RUN, MAX_LOOKUP_BYTES, looked_up, lookup_path},
+    validate_attestation, withdrawal_subject,
 };
 
 use crate::{

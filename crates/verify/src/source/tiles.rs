@@ -9,7 +9,7 @@ use jurat_api::counts;
 use jurat_crypto::Digest;
 use jurat_log::{
     Checkpoint, Fetch, LogReader, MAX_NOTE_BYTES, MAX_RECEIPT_BYTES, Note, ProveError, ReadError, TILE_WIDTH,
-    TileCoord, TileKind, TiledNodesError, TreeSize, leaf_hash, redacted_path,
+    TileCoord, TileKind, TiledNodesError, TreeSize, leaf_hash, redaction::redacted_path,
 };
 use serde::Deserialize;
 

@@ -13,16 +13,12 @@ use std::{
 };
 
 use jurat_api::time::rfc3339;
-use jurat_council::standing_in;
+use jurat_council::standing::standing_in;
 use jurat_crypto::VerifyingKey;
 use jurat_log::validate_attestation;
 use jurat_text::printable;
-use jurat_trust::{KeyBytes, OrderedTime, Revoker, Standing};
+use jurat_trust::{KeyBytes, OrderedTime, Revoker, standing::Standing};
 
-pub use self::{
-    audit::Audit,
-    keys::{KeyChange, Watched},
-};
 use self::{
     keys::{Concern, KeySet},
     position::Cursor,
@@ -31,6 +27,11 @@ use crate::{
     Anchor, Failure, Found, Listing, Missing, Source, Statement, Warning,
     rules::statement::system_time,
     source::{SharedSource, lookup::Lookup, query::warn_if_stale, tiles::scan, view::View},
+};
+
+pub use self::{
+    audit::Audit,
+    keys::{KeyChange, Watched},
 };
 
 /// Number of entries after which a long pass saves its position.

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use jurat_council::standing_subject;
+use jurat_council::standing::standing_subject;
 use jurat_log::{
     Checkpoint, Entry, Note, NoteText, Receipt, SubjectEntries, TILE_WIDTH, UnixSeconds, leaf_hash,
 };

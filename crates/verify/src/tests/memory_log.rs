@@ -4,18 +4,19 @@ use std::{collections::BTreeMap, convert::Infallible, sync::Arc};
 
 use data_encoding::BASE64;
 use jurat_council::{
-    CouncilHistory, Genesis, Member, MemberName, Recorder, judge_attestation, judge_evidence,
-    standing_subject,
+    CouncilHistory, Genesis, Member, MemberName, judge_attestation, judge_evidence,
+    standing::{Recorder, standing_subject},
 };
 use jurat_crypto::{Digest, KeyUse, Seed, SigningKey};
 use jurat_log::{
-    Attestation, BatchStamp, Cause, Checkpoint, Cosignature, Entry, InclusionProof, LeafIndex, Note,
+    Attestation, BatchStamp, Checkpoint, Cosignature, Entry, InclusionProof, LeafIndex, Note,
     OpaqueOperation, Origin, Receipt, Redaction, SearchTerm, StandingEntry, SubjectEntries, SubjectMap,
-    SubjectNode, SubjectNodes, SubjectNodesMut, Tombstone, Tree, TreeSize, UnixMillis, UnixSeconds,
-    leaf_hash,
+    Tombstone, Tree, TreeSize, UnixMillis, UnixSeconds, leaf_hash,
+    redaction::Cause,
+    subject::{SubjectNode, SubjectNodes, SubjectNodesMut},
 };
 use jurat_pbft::{Epoch, Sequence};
-use jurat_trust::{Operation, OrderedTime, Registry, RulesVersion, SignedOperation, Topic};
+use jurat_trust::{Operation, OrderedTime, Registry, RulesVersion, SignedOperation, standing::Topic};
 use serde_json::{Value, json};
 
 use crate::{Failure, Source};

@@ -1,6 +1,6 @@
 //! Records of standing: their start, lies about them, and the limits of what a node is asked.
 
-use jurat_council::standing_subject;
+use jurat_council::standing::standing_subject;
 use jurat_log::Entry;
 use jurat_trust::{ActionType, Description, Draft, KeySet, Name, NewTeam, Settings, TeamId, WitnessRule};
 use serde_json::Value;

@@ -283,7 +283,8 @@ fn a_replay_names_no_entry_and_a_key_without_a_theft_costs_no_search() {
     assert!(story.take(ReportTheft(Ana, 2)));
     let verdict = story.verdict(story.replayed(), true, Duration::ZERO);
     assert_eq!(answer(&verdict), (Outcome::Trusted, Some(story.index_of(1))));
-    let neutral = format!("api/v1/subjects/{}/proof?size=", jurat_council::standing_subject(&Topic::Start));
+    let neutral =
+        format!("api/v1/subjects/{}/proof?size=", jurat_council::standing::standing_subject(&Topic::Start));
     assert!(story.requests(true).iter().filter(is_of_api).all(|path| path.starts_with(&neutral)));
 
     // A node that proves nothing at old sizes still has receipts, and a directory has only its latest checkpoint.

@@ -1,6 +1,6 @@
 //! Spreading, in the simulator: counted, not timed, so the same on each machine.
 
-use jurat_gossip::{Outcome, Situation, ViewSize};
+use jurat_gossip::{simulator::{Outcome, Situation}, ViewSize};
 
 use crate::report::Report;
 

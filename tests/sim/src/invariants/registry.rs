@@ -5,14 +5,14 @@
 
 use std::collections::BTreeMap;
 
-use jurat_council::{Recorder, standing_in};
+use jurat_council::standing::{Recorder, standing_in};
 use jurat_crypto::Digest;
 use jurat_log::{
     BatchStamp, Checkpoint, Entry, Erasure, LeafIndex, Note, OpaqueOperation, Redaction, RefusedEntry,
 };
 use jurat_member::{Core, Ledger as _};
 use jurat_pbft::{ReplicaId, Sequence};
-use jurat_trust::{KeyStanding, OrderedTime, ProposalId, Rejection, SignedOperation, Standing};
+use jurat_trust::{KeyStanding, OrderedTime, ProposalId, Rejection, SignedOperation, standing::Standing};
 
 use super::{Facts, Invariant, Stepped, Tampered, Verdict};
 

@@ -4,7 +4,10 @@ use std::path::Path;
 
 use jurat_api::counts;
 use jurat_council::{CouncilHistory, Seat};
-use jurat_log::{Checkpoint, ForkEvidence, Note, NoteKey, Policy, PolicyDraft, PolicyError, PolicyWord};
+use jurat_log::{
+    Checkpoint, ForkEvidence, Note, NoteKey, Policy,
+    policy::{PolicyDraft, PolicyError, PolicyWord},
+};
 use jurat_verify::rules::Signers;
 
 use super::{fork::Fork, proves};

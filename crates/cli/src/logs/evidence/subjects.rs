@@ -9,8 +9,8 @@ use std::{
 
 use jurat_api::counts;
 use jurat_log::{
-    Checkpoint, LeafIndex, Note, SearchTerm, SubjectBatch, SubjectProofError, SubjectRoot, SubjectTrie,
-    TILE_WIDTH,
+    Checkpoint, LeafIndex, Note, SearchTerm, SubjectProofError, SubjectRoot, TILE_WIDTH,
+    subject::{SubjectBatch, SubjectTrie},
 };
 use jurat_text::names;
 use serde::Serialize;

@@ -7,7 +7,7 @@ use std::{
 
 use clap::Args;
 use jurat_api::counts;
-use jurat_log::{RightEdge, TileCoord, TileKind, push_entry, redacted_path};
+use jurat_log::{RightEdge, TileCoord, TileKind, push_entry, redaction::redacted_path};
 use jurat_text::names;
 use serde::Serialize;
 

@@ -8,7 +8,7 @@ use std::{
 
 use clap::Args;
 use jurat_api::counts;
-use jurat_log::{TileCoord, redacted_path};
+use jurat_log::{TileCoord, redaction::redacted_path};
 use jurat_text::names;
 use serde::Serialize;
 

@@ -7,10 +7,13 @@ use jurat_api::RedactedEntry;
 use jurat_council::{CouncilChange, LayoutError};
 use jurat_log::{
     BatchStamp, Checkpoint, Entry, Erasure, Note, OrderedTime, PrivateCommitment, Redaction, TILE_WIDTH,
-    may_have_redactions, validate_attestation,
+    redaction::may_have_redactions, validate_attestation,
 };
 use jurat_text::printable;
-use jurat_trust::{Operation, ProposalId, SequenceDomain, SignedOperation, Standing, Topic};
+use jurat_trust::{
+    Operation, ProposalId, SequenceDomain, SignedOperation,
+    standing::{Standing, Topic},
+};
 use serde::Serialize;
 use tokio::runtime::Runtime;
 

@@ -7,7 +7,10 @@ use std::{
 };
 
 use clap::Args;
-use jurat_log::{Erasure, LeafIndex, MAX_REASON_BYTES, is_reason};
+use jurat_log::{
+    Erasure, LeafIndex,
+    redaction::{MAX_REASON_BYTES, is_reason},
+};
 use jurat_server::{Config, WITHHOLDING_CHECK, Withheld, layout};
 use jurat_text::names;
 use serde::Serialize;

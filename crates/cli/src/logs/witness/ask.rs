@@ -12,9 +12,11 @@ use std::{
 
 use clap::Args;
 use jurat_log::{
-    AddCheckpoint, Checkpoint, ConsistencyProof, Form, MAX_RECEIPT_BYTES, NotCosigned, Note, NoteSignature,
-    Origin, Policy, Receipt, TreeSize, WitnessAnswer, WitnessAnswerError, WitnessClient, join_plain,
-    member_urls, plain_checkpoint_path,
+    Checkpoint, ConsistencyProof, MAX_RECEIPT_BYTES, Note, NoteSignature, Origin, Policy, Receipt, TreeSize,
+    witness::{
+        AddCheckpoint, Form, NotCosigned, WitnessAnswer, WitnessAnswerError, WitnessClient, join_plain,
+        member_urls, plain_checkpoint_path,
+    },
 };
 use jurat_server::UNDATED_COSIGNATURES;
 use jurat_text::names;

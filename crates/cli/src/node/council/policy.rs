@@ -55,7 +55,7 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     let first = source.join("policy");
     let first = first.exists().then(|| files::read_policy(&first)).transpose()?;
     // The file may be that of another log, or of a later epoch.
-    let is_founder = |log: &jurat_log::PolicyLog| {
+    let is_founder = |log: &jurat_log::policy::PolicyLog| {
         history.genesis().members().iter().any(|founder| founder.log == log.vkey)
     };
     let policy = match first {

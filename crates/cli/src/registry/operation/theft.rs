@@ -11,7 +11,7 @@ use jurat_client::{
     without_passwords,
 };
 use jurat_crypto::{KeyCache, VerifyingKey};
-use jurat_log::{BatchStamp, Cause, Checkpoint, Entry, TILE_WIDTH};
+use jurat_log::{BatchStamp, Checkpoint, Entry, TILE_WIDTH, redaction::Cause};
 use jurat_text::Command;
 use jurat_trust::{Act, FederationId, KeyRole, SignedOperation};
 use serde::Serialize;

@@ -7,7 +7,8 @@ use jurat_client::registry_json::{
     AsOf, EligibleWitnesses, ProposalShown, Query, RequirementsWithVote, RiskAnswer, VoteShown, WitnessScore,
 };
 use jurat_trust::{
-    Action, Admission, FederationId, Outcome, ProposalId, ProposalStatus, Requirements, Stance,
+    Action, Admission, FederationId, Outcome, ProposalId, ProposalStatus,
+    view::{Requirements, Stance},
 };
 use serde::Serialize;
 

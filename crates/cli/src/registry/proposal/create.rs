@@ -11,7 +11,7 @@ use jurat_text::Command;
 use jurat_trust::{
     Act, Action, ActionType, Admission, BULLETIN_PRICE, Description, Draft, FederationId, KeySet,
     MAX_PAYLOAD_BYTES, Motion, NewMember, OrderedTime, Parameter, PolicyChange, ProposalId, RECLAIM_VOTES,
-    Recovery, RulesVersion, Stance, TeamId, TextError, WitnessRule, WriterMode, WriterSetting,
+    Recovery, RulesVersion, TeamId, TextError, WitnessRule, WriterMode, WriterSetting, view::Stance,
 };
 
 use super::{

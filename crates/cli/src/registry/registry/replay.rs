@@ -7,7 +7,10 @@ use jurat_client::{
     registry_json::{AsOf, FederationShown, ProposalShown, Summary, TrustShown},
     time::rfc3339,
 };
-use jurat_trust::{FederationView, ProposalView, Proposals, TrustView};
+use jurat_trust::{
+    Proposals,
+    view::{FederationView, ProposalView, TrustView},
+};
 use jurat_verify::rules::ReplayRefusal;
 use serde::Serialize;
 

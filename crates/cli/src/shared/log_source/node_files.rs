@@ -2,7 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-use jurat_log::{Cause, Redaction, TileCoord, TileKind, Tombstone, rewrite_bundle};
+use jurat_log::{
+    Redaction, TileCoord, TileKind, Tombstone,
+    redaction::{Cause, rewrite_bundle},
+};
 use jurat_server::{Config, Withheld};
 use jurat_verify::{Location, Source};
 

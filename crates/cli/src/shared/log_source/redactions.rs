@@ -2,11 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use jurat_log::{LeafIndex, MAX_TOMBSTONES, TILE_WIDTH, Tombstone, is_erasable};
-pub(crate) use jurat_verify::rules::withheld_warning;
+use jurat_log::{
+    LeafIndex, TILE_WIDTH, Tombstone,
+    redaction::{MAX_TOMBSTONES, is_erasable},
+};
 
 use super::{LogArguments, OpenedLog};
 use crate::{Failure, shared::output::Output};
+
+pub(crate) use jurat_verify::rules::withheld_warning;
 
 /// Warns of each entry among these that the source withholds.
 pub(crate) fn warn_of_withheld(log: &OpenedLog, items: &[Vec<u8>], output: Output) {

@@ -7,7 +7,7 @@ use hyper::StatusCode;
 use jurat_client::registry_json::{AsOf, AttestorPage, KeyQuery, KeyShown, MAX_PAGE, Query, QueryError};
 use jurat_council::CouncilHistory;
 use jurat_crypto::VerifyingKey;
-use jurat_trust::{FederationId, Registry, TrustGraph};
+use jurat_trust::{FederationId, Registry, view::TrustGraph};
 use jurat_verify::rules::Replayed;
 use serde::de::DeserializeOwned;
 use serde_json::Value;

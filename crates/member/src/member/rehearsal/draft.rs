@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    Erasure, Frontier, LeafIndex, SearchTerm, StandingEntry, SubjectRoot, TreeSize, UnixMillis, item_hash,
-    leaf_hash,
+    Erasure, Frontier, LeafIndex, SearchTerm, StandingEntry, SubjectRoot, TreeSize, UnixMillis, leaf_hash,
+    redaction::item_hash,
 };
-use jurat_trust::{KeyBytes, Notice};
+use jurat_trust::{KeyBytes, RevocationNotice};
 
 use crate::{Appended, CheckedEntry, Ledger, ledger::digest_of_tombstone};
 use jurat_codec::EntryBytes;
@@ -101,7 +101,10 @@ pub(super) struct Overlay<'a> {
 impl Overlay<'_> {
     /// Returns a key's revocation of itself from the real log, unless the registry keeps all of those. It is returned only
     /// once, because a revocation in the draft may correct it afterwards.
-    pub(super) fn earlier_revocation(&mut self, key: &KeyBytes) -> Result<Option<Notice>, LedgerError> {
+    pub(super) fn earlier_revocation(
+        &mut self,
+        key: &KeyBytes,
+    ) -> Result<Option<RevocationNotice>, LedgerError> {
         let notice = if self.base.finds_revocations() { self.base.self_revocation(key)? } else { None };
         Ok(notice.filter(|_| self.draft.recalled.insert(*key)))
     }

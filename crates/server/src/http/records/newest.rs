@@ -4,7 +4,7 @@ use std::num::NonZeroU32;
 
 use data_encoding::BASE64;
 use jurat_api::{NewestRecords, RecordPosition, SizeSeries, Stretch, time::rfc3339};
-use jurat_log::{LOOKUP_RUN, LeafIndex, UnixMillis};
+use jurat_log::{LeafIndex, UnixMillis, lookup::LOOKUP_RUN};
 use jurat_store::LogError;
 
 use super::{

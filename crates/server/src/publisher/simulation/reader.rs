@@ -7,7 +7,8 @@ use std::convert::Infallible;
 use jurat_council::CouncilHistory;
 use jurat_crypto::Digest;
 use jurat_log::{
-    Checkpoint, Fetch, LogReader, Note, TILE_WIDTH, TileCoord, TileKind, item_hash, redacted_path,
+    Checkpoint, Fetch, LogReader, Note, TILE_WIDTH, TileCoord, TileKind,
+    redaction::{item_hash, redacted_path},
 };
 
 use super::{store::Files, tile_at};

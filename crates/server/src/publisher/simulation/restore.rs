@@ -3,7 +3,7 @@
 use std::{path::Path, sync::Arc};
 
 use jurat_crypto::Digest;
-use jurat_log::{Checkpoint, LeafIndex, Note, item_hash};
+use jurat_log::{Checkpoint, LeafIndex, Note, redaction::item_hash};
 use jurat_store::{DataDir, LogReader, LogStore, StdFs};
 
 use super::{

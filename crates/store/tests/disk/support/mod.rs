@@ -14,8 +14,9 @@ use std::{
 use jurat_crypto::{Digest, KeyName, NetworkId, SignatureType, SigningKey, Vkey};
 use jurat_log::{
     Attestation, ConsistencyProof, Entry, InclusionProof, LeafIndex, Nodes as _, STATEMENT_PAYLOAD_TYPE,
-    Statement, Subject, SubjectMap, SubjectNode, SubjectNodes, SubjectNodesMut, SubjectRoot, Tile, TileCoord,
-    Tree, TreeSize, UnixMillis, leaf_hash, push_entry,
+    Statement, Subject, SubjectMap, SubjectRoot, Tile, TileCoord, Tree, TreeSize, UnixMillis, leaf_hash,
+    push_entry,
+    subject::{SubjectNode, SubjectNodes, SubjectNodesMut},
 };
 use jurat_store::{
     Batch, DataDir, DataDirError, FlushPlan, LogEntry, LogError, LogHead, LogReader, LogStore, MemFs,

@@ -6,7 +6,10 @@
 use std::collections::BTreeSet;
 
 use jurat_council::CouncilHistory;
-use jurat_log::{Policy, PolicyLog, council_quorum};
+use jurat_log::{
+    Policy,
+    policy::{PolicyLog, council_quorum},
+};
 use jurat_pbft::Epoch;
 
 use crate::Failure;

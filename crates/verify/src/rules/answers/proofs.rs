@@ -2,12 +2,12 @@
 
 use data_encoding::BASE64;
 use jurat_api::{LastEntry, log_json::ProvenSubject};
-use jurat_council::standing_in;
+use jurat_council::standing::standing_in;
 use jurat_crypto::Digest;
 use jurat_log::{
     Checkpoint, InclusionProof, LeafIndex, SubjectEntries, SubjectProof, SubjectRoot, leaf_hash,
 };
-use jurat_trust::Standing;
+use jurat_trust::standing::Standing;
 
 use crate::Failure;
 

@@ -7,12 +7,12 @@ use std::{
 
 use data_encoding::BASE64;
 use jurat_api::{LastEntry, SubjectAnswer};
-use jurat_council::standing_subject;
+use jurat_council::standing::standing_subject;
 use jurat_crypto::Digest;
 use jurat_log::{BatchStamp, Checkpoint, LeafIndex, SubjectEntries, UnixMillis};
 use jurat_trust::{
-    FederationId, KeyBytes, KeyRecord, KeyReport, OrderedTime, Registry, RulesVersion, Standing, Status,
-    Topic, Voucher,
+    FederationId, KeyBytes, KeyReport, OrderedTime, Registry, RulesVersion, Status, Voucher,
+    standing::{KeyRecord, Standing, Topic},
 };
 
 use crate::{

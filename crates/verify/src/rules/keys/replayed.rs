@@ -3,7 +3,7 @@
 use jurat_api::registry_json::KeyShown;
 use jurat_crypto::Digest;
 use jurat_log::{BatchStamp, Checkpoint, Redaction};
-use jurat_trust::{KeyBytes, Registry, Term};
+use jurat_trust::{KeyBytes, Registry, standing::Term};
 use serde::Serialize;
 
 use super::standings::Standings;

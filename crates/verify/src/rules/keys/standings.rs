@@ -2,10 +2,14 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use jurat_council::{CouncilHistory, Recorder, standing_in};
+use jurat_council::{
+    CouncilHistory,
+    standing::{Recorder, standing_in},
+};
 use jurat_pbft::{Epoch, Sequence};
 use jurat_trust::{
-    FederationId, KeyBytes, Occasion, Operation, Registry, RulesVersion, Standing, Status, Term, Topic,
+    FederationId, KeyBytes, Operation, Registry, RulesVersion, Status,
+    standing::{Occasion, Standing, Term, Topic},
 };
 
 use crate::rules::keys::term_of;

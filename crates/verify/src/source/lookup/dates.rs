@@ -5,13 +5,13 @@
 
 use std::{cell::RefCell, collections::BTreeMap};
 
-use jurat_council::standing_subject;
+use jurat_council::standing::standing_subject;
 use jurat_crypto::Digest;
 use jurat_log::{
     Endorsement, Entry, Nodes as _, Note, Receipt, SubjectProof, TreeSize, UnixMillis, leaf_hash,
     verify_leaf_with,
 };
-use jurat_trust::Topic;
+use jurat_trust::standing::Topic;
 
 use super::{Lookup, Node};
 use crate::{

@@ -3,11 +3,11 @@
 
 use std::collections::BTreeSet;
 
-use jurat_council::standing_subject;
+use jurat_council::standing::standing_subject;
 use jurat_crypto::Digest;
 use jurat_log::{Checkpoint, Fetch as _, MAX_ENTRY_BYTES, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize};
 use jurat_os::threads::in_parallel;
-use jurat_trust::{KeyBytes, Topic};
+use jurat_trust::{KeyBytes, standing::Topic};
 
 use super::{EntrySource, Lookup, Node, Prover};
 use crate::{

@@ -1,6 +1,6 @@
 //! Replay of the entries that concern erasure: stand-ins, decisions, and proposals with false tombstones.
 
-use jurat_log::{Entry, Erasure, Redaction, RefusedEntry, Tombstone, is_erasable, is_refused};
+use jurat_log::{Entry, Erasure, Redaction, RefusedEntry, Tombstone, is_refused, redaction::is_erasable};
 use jurat_trust::{Act, ProposalId, SignedOperation};
 
 use super::Fold;

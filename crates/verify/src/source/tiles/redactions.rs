@@ -1,7 +1,7 @@
 //! Erased and withheld entries in a log.
 
 use jurat_crypto::Digest;
-use jurat_log::{Nodes as _, Redaction, leaf_hash, may_have_redactions};
+use jurat_log::{Nodes as _, Redaction, leaf_hash, redaction::may_have_redactions};
 
 use super::{OpenedLog, proof_failure};
 use crate::Failure;

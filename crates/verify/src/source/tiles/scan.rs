@@ -6,7 +6,7 @@ use std::{
 };
 
 use jurat_crypto::VerifyingKey;
-use jurat_log::{Attestation, Entry, Redaction, TILE_WIDTH, key_and_payload, may_have_redactions};
+use jurat_log::{Attestation, Entry, Redaction, TILE_WIDTH, key_and_payload, redaction::may_have_redactions};
 use jurat_os::descriptors::concurrency;
 
 use crate::{Failure, source::tiles::OpenedLog};

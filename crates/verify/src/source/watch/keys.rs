@@ -3,10 +3,10 @@
 use std::{collections::BTreeSet, fmt};
 
 use jurat_api::time::rfc3339;
-use jurat_council::standing_in;
+use jurat_council::standing::standing_in;
 use jurat_crypto::VerifyingKey;
 use jurat_log::{Attestation, Entry, Redaction, fingerprint, is_attestation, key_and_payload};
-use jurat_trust::{Act, FederationId, KeyBytes, Operation, OrderedTime, SignedOperation, Standing};
+use jurat_trust::{Act, FederationId, KeyBytes, Operation, OrderedTime, SignedOperation, standing::Standing};
 use serde::Serialize;
 
 use jurat_text::printable;

@@ -4,7 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jurat_crypto::Digest;
 use jurat_log::StandingEntry;
-use jurat_trust::{Occasion, Operation, Registry, Roster, RulesVersion, Standing, Topic};
+use jurat_trust::{
+    Operation, Registry, Roster, RulesVersion,
+    standing::{Occasion, Standing, Topic},
+};
 
 /// Finds the last record about a topic in the log, before those of the [`Recorder`].
 pub type Earlier<'a> = &'a dyn Fn(&Topic) -> Option<Standing>;

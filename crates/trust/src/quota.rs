@@ -1,7 +1,7 @@
 //! The allowance that pays for an entry of the log.
 //!
 //! Members judge entries by slightly older states too. Records are never removed and keys never change hands, so a
-//! small [`Payers`] and any later registry together answer for the moment at which it was taken.
+//! small [`QuotaAccounts`] and any later registry together answer for the moment at which it was taken.
 
 use alloc::{collections::BTreeMap, vec::Vec};
 
@@ -29,7 +29,7 @@ const GUESTS_ALLOWANCE: u64 = 64 << 10;
 
 /// The holder of a daily allowance. Federations are named by their places in the registry.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-pub enum Payer {
+pub enum QuotaAccount {
     /// All keys and federations that the council doesn't know.
     Strangers,
     /// A known federation, for its attestations and its dealings with others.
@@ -62,7 +62,7 @@ struct Known {
 
 /// The facts that decide who pays, at one moment.
 #[derive(Clone, Debug)]
-pub struct Payers {
+pub struct QuotaAccounts {
     /// The general terms.
     pub policy: WriterPolicy,
     /// A time at or after the last operation, by which grace periods are judged.
@@ -75,7 +75,7 @@ pub struct Payers {
     weight: u64,
 }
 
-impl Payers {
+impl QuotaAccounts {
     /// Takes the facts from a registry, for the council with these members.
     #[must_use]
     pub fn of(registry: &Registry, roster: Roster, as_of: OrderedTime) -> Self {
@@ -105,34 +105,34 @@ impl Payers {
 
     /// Returns a payer's daily allowance, in bytes.
     #[must_use]
-    pub fn allowance(&self, payer: Payer) -> u64 {
+    pub fn allowance(&self, payer: QuotaAccount) -> u64 {
         match (self.policy.mode, payer) {
             (WriterMode::Open, _) => u64::MAX,
-            (WriterMode::Known, Payer::Strangers) => 0,
-            (WriterMode::Limited, Payer::Strangers) => self.policy.strangers,
-            (_, Payer::Federation(place)) => self.known.get(&place).map_or(0, |known| known.allowance),
-            (_, Payer::Commitments) => self.policy.federations.max(SMALL_ALLOWANCE),
-            (_, Payer::Repeats | Payer::Ballots(_)) => SMALL_ALLOWANCE,
-            (_, Payer::Guests) => GUESTS_ALLOWANCE,
-            (_, Payer::Admins(_) | Payer::Asked(_) | Payer::Seats) => FIXED_ALLOWANCE,
+            (WriterMode::Known, QuotaAccount::Strangers) => 0,
+            (WriterMode::Limited, QuotaAccount::Strangers) => self.policy.strangers,
+            (_, QuotaAccount::Federation(place)) => self.known.get(&place).map_or(0, |known| known.allowance),
+            (_, QuotaAccount::Commitments) => self.policy.federations.max(SMALL_ALLOWANCE),
+            (_, QuotaAccount::Repeats | QuotaAccount::Ballots(_)) => SMALL_ALLOWANCE,
+            (_, QuotaAccount::Guests) => GUESTS_ALLOWANCE,
+            (_, QuotaAccount::Admins(_) | QuotaAccount::Asked(_) | QuotaAccount::Seats) => FIXED_ALLOWANCE,
         }
     }
 
     /// Returns the known federations that may write.
-    pub fn federations(&self) -> impl Iterator<Item = (&FederationId, Payer)> {
+    pub fn federations(&self) -> impl Iterator<Item = (&FederationId, QuotaAccount)> {
         let active = self.known.iter().filter(|(_, known)| known.is_active);
-        active.map(|(place, known)| (&known.id, Payer::Federation(*place)))
+        active.map(|(place, known)| (&known.id, QuotaAccount::Federation(*place)))
     }
 
     /// Returns the payer of a key's attestations.
     #[must_use]
-    pub fn of_key(&self, registry: &Registry, key: &KeyBytes) -> Payer {
-        self.working(registry, key).map_or(Payer::Strangers, |key| self.of_federation(key.federation))
+    pub fn of_key(&self, registry: &Registry, key: &KeyBytes) -> QuotaAccount {
+        self.working(registry, key).map_or(QuotaAccount::Strangers, |key| self.of_federation(key.federation))
     }
 
-    fn of_federation(&self, index: Index<Federation>) -> Payer {
+    fn of_federation(&self, index: Index<Federation>) -> QuotaAccount {
         let is_active = self.known.get(&index.value()).is_some_and(|known| known.is_active);
-        if is_active { Payer::Federation(index.value()) } else { Payer::Strangers }
+        if is_active { QuotaAccount::Federation(index.value()) } else { QuotaAccount::Strangers }
     }
 
     fn working<'r>(&self, registry: &'r Registry, key: &KeyBytes) -> Option<&'r Key> {
@@ -189,17 +189,17 @@ impl Payers {
     /// Returns the payer of an operation. Anyone can add signatures to a logged operation or remove some, so a
     /// federation pays only for a new sequence number with the right signers.
     #[must_use]
-    pub fn of_operation(&self, registry: &Registry, operation: &CheckedOperation) -> Payer {
+    pub fn of_operation(&self, registry: &Registry, operation: &CheckedOperation) -> QuotaAccount {
         let Operation { federation, act, .. } = &operation.operation;
         if registry.rules.are_fifth() && operation.operation.as_ballot().is_some() {
             // Nobody else must be able to use up the room for a seat's vote.
             let seat = (0..).zip(self.roster.members()).find(|(_, link)| operation.signers == [link.0]);
-            return seat.map_or(Payer::Strangers, |(place, _)| Payer::Ballots(place));
+            return seat.map_or(QuotaAccount::Strangers, |(place, _)| QuotaAccount::Ballots(place));
         }
 
         let new_keys = act.new_keys();
         if !new_keys.iter().all(|key| operation.signers.binary_search(&key.0).is_ok()) {
-            return Payer::Strangers;
+            return QuotaAccount::Strangers;
         }
         let seats_member = self.roster.members().any(|link| {
             let holder = registry.holder_of(link).filter(|holder| self.known.contains_key(&holder.value()));
@@ -215,14 +215,14 @@ impl Payers {
             (Act::Register(_), Some(_)) | (_, None) => None,
             (_, Some(author)) => self.of_author(registry, author, &operation.operation, &signers),
         });
-        payer.unwrap_or(if seats_member { Payer::Seats } else { Payer::Strangers })
+        payer.unwrap_or(if seats_member { QuotaAccount::Seats } else { QuotaAccount::Strangers })
     }
 
-    fn sponsor_among(&self, signers: &[&Key]) -> Option<Payer> {
+    fn sponsor_among(&self, signers: &[&Key]) -> Option<QuotaAccount> {
         let is_sponsor =
             |key: &&Key| key.role == Role::Admin && self.known.contains_key(&key.federation.value());
         let sponsor = signers.first().filter(|_| signers.iter().all(is_sponsor))?;
-        Some(Payer::Admins(sponsor.federation.value()))
+        Some(QuotaAccount::Admins(sponsor.federation.value()))
     }
 
     fn of_author(
@@ -231,7 +231,7 @@ impl Payers {
         author: Index<Federation>,
         Operation { sequence, act, .. }: &Operation,
         signers: &[&Key],
-    ) -> Option<Payer> {
+    ) -> Option<QuotaAccount> {
         if signers.is_empty() || signers.iter().any(|key| key.federation != author) {
             return None;
         }
@@ -247,21 +247,23 @@ impl Payers {
         };
         let is_by_admins = admins >= usize::from(known.threshold);
         let payer = if is_business && is_by_admins {
-            Payer::Admins(author.value())
+            QuotaAccount::Admins(author.value())
         } else {
             self.of_federation(author)
         };
         (*sequence > known.sequences[act.domain() as usize]).then_some(payer)
     }
 
-    fn of_guest(&self, registry: &Registry, author: Index<Federation>, act: &Act) -> Option<Payer> {
+    fn of_guest(&self, registry: &Registry, author: Index<Federation>, act: &Act) -> Option<QuotaAccount> {
         match act {
             Act::RevokeKey { key, .. } => {
                 let key = self.working(registry, &key.into()).filter(|key| key.federation == author)?;
-                key.revocation.is_none_or(|known| known.revoked_at > self.as_of).then_some(Payer::Guests)
+                key.revocation
+                    .is_none_or(|known| known.revoked_at > self.as_of)
+                    .then_some(QuotaAccount::Guests)
             }
             Act::Approve { proposal, .. } | Act::Reject { proposal } | Act::Witness { proposal, .. } => {
-                self.asker_of(registry, author, proposal).map(Payer::Asked)
+                self.asker_of(registry, author, proposal).map(QuotaAccount::Asked)
             }
             _ => None,
         }
