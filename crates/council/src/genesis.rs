@@ -366,8 +366,10 @@ impl Genesis {
         Ok(Council::new(self.network, Epoch(0), keys)?)
     }
 
-    /// Returns the policy that verifies this council's receipts. `urls` are the members' HTTP addresses,
-    /// ordered by id; missing ones are omitted.
+    /// Returns the policy of the founders. If the council may have changed since, use
+    /// [`CouncilHistory::policy_for`](crate::CouncilHistory::policy_for).
+    ///
+    /// `urls` are the members' HTTP addresses, ordered by id; missing ones are omitted.
     pub fn policy(&self, urls: &[String]) -> Result<Policy, GenesisError> {
         let members = self.members.iter().enumerate();
         policy_of_members(members.map(|(i, member)| (member, urls.get(i).map(String::as_str))))

@@ -93,6 +93,9 @@ pub enum EpochOfError {
     /// The checkpoint is at the end of an epoch, and the council certified a different root there.
     #[error("the checkpoint's root is not the one that the council certified for {0} entries")]
     OtherRoot(TreeSize),
+    /// The members of the checkpoint's epoch make no valid policy.
+    #[error(transparent)]
+    Policy(#[from] GenesisError),
 }
 
 /// All councils of a network, verified from the genesis on.
@@ -227,7 +230,7 @@ impl CouncilHistory {
     }
 }
 
-/// Current and former members.
+/// # Current and former members
 impl CouncilHistory {
     /// All current and former members, ordered by id.
     pub fn seats(&self) -> impl Iterator<Item = &Seat> {
@@ -277,7 +280,7 @@ impl Seat {
     }
 }
 
-/// The signatures that count at each size of the log.
+/// # The signatures that count at each size of the log
 impl CouncilHistory {
     /// Returns the epoch whose members sign checkpoints of this size. The last size of an epoch still belongs
     /// to it; larger sizes belong to the next.
@@ -303,6 +306,12 @@ impl CouncilHistory {
             Some(step) if step.root != *checkpoint.root() => Err(EpochOfError::OtherRoot(size)),
             _ => Ok(epoch),
         }
+    }
+
+    /// Returns the policy that verifies a checkpoint, and the receipts with it: that of [its epoch](Self::epoch_of).
+    pub fn policy_for(&self, checkpoint: &Checkpoint) -> Result<Policy, EpochOfError> {
+        let members = self.members_of(self.epoch_of(checkpoint)?);
+        Ok(policy_of_members(members.map(|seat| (&seat.member, seat.http.as_ref().map(HttpUrl::as_str))))?)
     }
 
     /// Returns the policy that verifies receipts of an epoch, or `None` if the history does not reach it.
@@ -342,7 +351,7 @@ impl CouncilHistory {
     }
 }
 
-/// The stored form of a history.
+/// # The stored form
 impl CouncilHistory {
     /// Encodes the steps with the layout in `docs/formats.md`. The genesis is stored separately.
     #[must_use]

@@ -1,6 +1,17 @@
 //! A Jurat council's genesis, changes and verified history, without I/O.
 //!
 #![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
+//!
+//! # Items by task
+//!
+//! | to | use |
+//! |---|---|
+//! | read a history, and list its members | [`CouncilHistory::from_json`], [`CouncilHistory::members_of`], [`Seat`] |
+//! | get the policy for a checkpoint or a receipt | [`CouncilHistory::policy_for`], [`policy_for_epoch`] |
+//! | found a council | [`Genesis`], [`Member`], [`Founder`] |
+//! | add, remove or replace a member | [`Newcomer`], [`MembershipChange`], [`CouncilChange`] |
+//! | replay the registry from a log | [`Genesis::registry`], [`judge_evidence`], [`judge_attestation`] |
+//! | implement a node | [`EpochStep`], [`Rejoin`], [`standing`], [`layout`] |
 
 mod accusation;
 mod change;
@@ -22,6 +33,7 @@ pub use genesis::{Genesis, GenesisError, Member, MemberName, MemberNameError, Wo
 pub use history::{
     CouncilHistory, EpochOfError, EpochStep, HistoryError, MAX_HISTORY_BYTES, Seat, StepError, state_digest,
 };
+pub use jurat_pbft::{Epoch, ReplicaId, Sequence};
 pub use jurat_trust::RulesVersion;
 pub use layout::LayoutError;
 pub use newcomer::{AddressError, HttpUrl, Newcomer, NewcomerError, PeerAddress};

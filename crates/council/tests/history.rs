@@ -69,6 +69,10 @@ fn the_size_tells_the_epoch() {
     assert_eq!(history.epoch_of(&checkpoint(25, 0, any)), Err(late));
     let newer = EpochOfError::Newer { checkpoint: Epoch(4), last: Epoch(3) };
     assert_eq!(history.epoch_of(&checkpoint(50, 4, any)), Err(newer));
+
+    assert_eq!(history.policy_for(&checkpoint(9, 0, any)).ok(), history.policy_of(Epoch(0)).unwrap());
+    assert_eq!(history.policy_for(&checkpoint(25, 2, any)).ok(), history.policy_of(Epoch(2)).unwrap());
+    assert!(history.policy_for(&checkpoint(25, 0, any)).is_err());
 }
 
 #[test]
