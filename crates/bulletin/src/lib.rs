@@ -1,6 +1,17 @@
 //! Bulletins, sealed messages and mailboxes of the Jurat network.
 //!
 #![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
+//!
+//! # Items by task
+//!
+//! | to | use |
+//! |---|---|
+//! | set a network's proof of work | [`Rules`], [`WorkRules`], [`Effort`] |
+//! | write a bulletin, and stamp it | [`Topic`], [`Bulletin`], [`SignedPost`], [`Posting`] |
+//! | accept, keep and query bulletins | [`Board`], [`BoardLimits`], [`Refusal`] |
+//! | send and receive sealed messages | [`Message`], [`Inbox`], [`ReplayMemory`] |
+//! | check private events, and hold mail | [`PrivateRules`], [`sign_private`], [`Mailboxes`] |
+//! | talk to the Python node `gossip` | [`compat`] |
 #![cfg_attr(not(test), no_std)]
 
 extern crate alloc;

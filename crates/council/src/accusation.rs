@@ -10,6 +10,9 @@ use super::CouncilHistory;
 
 /// Returns the operation as it must be applied at this sequence, with the members of that time. If it is an
 /// accusation with valid evidence under the councils up to this sequence, the convicted member is added.
+///
+/// To replay a log, take the sequence and the time from the last [`OrderedTime`](jurat_log::OrderedTime) entry before each
+/// operation, and [`advance`](jurat_trust::Registry::advance) the registry to each such time. Skip refused entries.
 #[must_use]
 pub fn judge_evidence(
     operation: &Arc<CheckedOperation>,

@@ -81,6 +81,8 @@ struct Approved {
 /// for it.
 ///
 /// It names the epoch that it ends, so it can be executed at most once, and only by the intended council.
+///
+/// [Create](Self::new) one, have a quorum [`sign`](Self::sign) it, and submit [its entry](Self::to_entry).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct CouncilChange {
     epoch: Epoch,
@@ -216,7 +218,7 @@ impl CouncilChange {
         }
     }
 
-    /// Adds a member's signature. It replaces an earlier one by the same member, and any proposals.
+    /// Adds a member's signature, made with its [voting key](crate::CouncilHistory::voting_key). It replaces an earlier one by the same member, and any proposals.
     pub fn sign(&mut self, id: ReplicaId, vote: &SigningKey, network: NetworkId) {
         let signature = CHANGE.sign(vote, network, &self.body());
         self.insert(id, signature);

@@ -309,6 +309,22 @@ impl CouncilHistory {
     }
 
     /// Returns the policy that verifies a checkpoint, and the receipts with it: that of [its epoch](Self::epoch_of).
+    ///
+    /// ```no_run
+    /// use jurat_council::CouncilHistory;
+    /// use jurat_crypto::Digest;
+    /// use jurat_log::{Checkpoint, Note, Receipt, verify_receipt};
+    /// use std::fs;
+    ///
+    /// let history = CouncilHistory::from_json(&fs::read("council.json")?)?;
+    /// let receipt = fs::read("report.txt.jurat")?;
+    /// let note = Note::parse(Receipt::parse(&receipt)?.checkpoint().as_bytes())?;
+    /// let policy = history.policy_for(&Checkpoint::parse(note.text())?)?;
+    /// verify_receipt(&receipt, &Digest::of(&fs::read("report.txt")?), &policy)?;
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    ///
+    /// The keys of an ended epoch may have leaked since. `jurat-verify` also asks the log whether it has the entry.
     pub fn policy_for(&self, checkpoint: &Checkpoint) -> Result<Policy, EpochOfError> {
         let members = self.members_of(self.epoch_of(checkpoint)?);
         Ok(policy_of_members(members.map(|seat| (&seat.member, seat.http.as_ref().map(HttpUrl::as_str))))?)

@@ -35,6 +35,7 @@ pub use history::{
 };
 pub use jurat_pbft::{Epoch, ReplicaId, Sequence};
 pub use jurat_trust::RulesVersion;
+#[doc(inline)]
 pub use layout::LayoutError;
 pub use newcomer::{AddressError, HttpUrl, Newcomer, NewcomerError, PeerAddress};
 pub use refusal::{OrderRefusal, judge_attestation, judge_subjects};

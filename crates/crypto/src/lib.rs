@@ -1,6 +1,19 @@
 //! Keys, signatures, sealed letters, hashcash and key files of the Jurat network.
 //!
 #![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
+//!
+//! # Items by task
+//!
+//! | to | use |
+//! |---|---|
+//! | hash | [`Digest`] |
+//! | sign, and verify | [`SigningKey`], [`VerifyingKey`], [`Domain`], [`NetworkId`] |
+//! | verify many signatures | [`SignatureBatch`], [`verify_together`], [`KeyCache`] |
+//! | name a public key | [`Vkey`], [`KeyName`], [`SignatureType`] |
+//! | derive and store secret keys | [`Seed`], [`KeyUse`], [`SecretKey`], [`Phrase`] |
+//! | seal a letter, and open it | [`Letter`], [`seal`], [`open`], [`SealingKey`], [`PrekeyRing`] |
+//! | make or check a proof of work | [`ProofOfWork`], [`NonceSearch`], [`Stamp`], [`WorkFunction`], [`Difficulty`] |
+//! | decode a binary layout | [`ByteReader`], [`FieldReader`] |
 #![cfg_attr(not(test), no_std)]
 
 extern crate alloc;

@@ -1,6 +1,16 @@
 //! Private groups of the Jurat network: MLS whose commits the council's log orders.
 //!
 #![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
+//!
+//! # Items by task
+//!
+//! | to | use |
+//! |---|---|
+//! | create a gate, and post in it | [`Gate`], [`GateName`], [`Gate::post`], [`Gate::receive`], [`Delivery`] |
+//! | change its members or keys | [`Gate::invite`], [`Gate::remove`], [`Gate::rotate`], [`Proposed`] |
+//! | apply the commit that the log orders | [`Gate::decide`], [`Decision`], [`Stopped`] |
+//! | be invited, and join | [`Packages`], [`SignedPackage`], [`Invitation`] |
+//! | route a message without reading it | [`MessageHead`] |
 
 mod bytes;
 mod commit;

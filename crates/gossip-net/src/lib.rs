@@ -1,6 +1,15 @@
 //! Gossip nodes over TCP, with their store: build an application by handling what reaches it.
 //!
 #![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
+//!
+//! # Items by task
+//!
+//! | to | use |
+//! |---|---|
+//! | start and stop a node | [`Host`], [`Handle`] |
+//! | handle events | [`Application`], [`Bulletin`], [`SealedText`], [`Action`] |
+//! | post and send | [`Node`], [`Topic`] |
+//! | choose links, and what to carry | [`Company`], [`Carry`], [`BoardLimits`] |
 
 mod address;
 mod handle;

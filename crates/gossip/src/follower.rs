@@ -125,7 +125,9 @@ impl Follower {
         self
     }
 
-    /// Accepts placeholders for erased and withheld entries of a council's log. The caller has to judge them.
+    /// Accepts placeholders for erased and withheld entries of a council's log. Only their leaf hashes are verified,
+    /// so the caller has to judge them. If a source lacks a bundle, answer with the one at its
+    /// [other path](jurat_log::redaction::redacted_path).
     #[must_use]
     pub const fn taking_redacted(mut self) -> Self {
         self.takes_redacted = true;
@@ -146,7 +148,7 @@ impl Follower {
         }
     }
 
-    /// Ends the rest of a source that has failed, because the caller has reached it in another way.
+    /// Ends the backoff of a source that has failed, because the caller has reached it in another way.
     pub fn end_backoff(&mut self, source: usize) {
         if let Some(source) = self.sources.get_mut(source).filter(|source| source.state.failures > 0) {
             source.state.due = None;

@@ -1,6 +1,19 @@
 //! Gossip nodes for applications to build on, and how news spreads among them, without sockets or clocks.
 //!
 #![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
+//!
+//! # Items by task
+//!
+//! | to | use |
+//! |---|---|
+//! | run a node | [`Node`], [`NodeSettings`], [`NodeEffects`], [`Moment`], [`node`] |
+//! | handle posts and messages | [`Application`], [`SealedText`], [`Action`] |
+//! | broadcast without a node | [`Spreader`], [`SpreadOutput`], [`ViewSize`], [`spread`] |
+//! | find the difference between two sets | [`Initiator`], [`Responder`], [`CatchUp`], [`reconcile`] |
+//! | copy a log | [`Follower`], [`FollowOutput`], [`Judge`], [`SyncTimes`] |
+//! | remember peers | [`Address`], [`peers`] |
+//! | limit rates, and retry | [`Budget`], [`Quota`], [`Backoff`] |
+//! | simulate a broadcast | [`Simulation`], [`SimulationSetup`], [`simulator`] |
 #![cfg_attr(not(test), no_std)]
 
 extern crate alloc;

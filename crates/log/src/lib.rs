@@ -1,6 +1,25 @@
 //! Merkle tree, tiles, checkpoints, policies and receipts of a Jurat log.
 //!
 #![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
+//!
+//! # Items by task
+//!
+//! | to | use |
+//! |---|---|
+//! | check a receipt, or a proof about a file | [`verify_receipt`], [`verify_leaf`], [`verify_subject`], [`Policy`], [`Failed`] |
+//! | check a checkpoint, and date it | [`Note`], [`Policy::check`], [`Endorsement`], [`CosignedTimes`] |
+//! | read a log | [`LogReader`], [`Fetch`], [`BundleItem`], [`Entry`] |
+//! | sign a statement, or read one | [`Statement`], [`Subject`], [`Attestation`], [`validate_attestation`] |
+//! | withdraw a statement | [`withdrawal_subject`], [`WITHDRAWAL_TYPE`] |
+//! | keep a tree, and prove things about it | [`Tree`], [`leaf_hash`], [`InclusionProof`], [`ConsistencyProof`], [`Subtree`] |
+//! | sign checkpoints, and write receipts | [`Checkpoint`], [`Note`], [`Cosignature`], [`Receipt`] |
+//! | publish a log as tiles | [`RightEdge`], [`Tile`], [`TileCoord`], [`push_entry`], [`TiledNodes`], [`lookup`] |
+//! | cosign a log, or ask for cosignatures | [`Witness`], [`witness`] |
+//! | prove a split view | [`ForkEvidence`] |
+//! | build a policy without its text | [`policy`] |
+//! | keep a subject map | [`SubjectMap`], [`SearchTerm`], [`subject`] |
+//! | erase or withhold entries | [`Erasure`], [`Redaction`], [`Tombstone`], [`redaction`] |
+//! | read files that an editor has changed | [`read_saved_text`], [`restore_text`], [`decode_text`] |
 #![cfg_attr(not(test), no_std)]
 
 extern crate alloc;

@@ -1,11 +1,5 @@
 //! A verifying reader of a log's tiles. It trusts no source: it returns only data that belongs to the tree of
 //! the checkpoint.
-//!
-//! To copy a log, read its checkpoint and check it with a [`Policy`](crate::Policy), then open a reader. Let
-//! it [confirm](LogReader::confirm) the entries that you already have, read the later ones bundle by bundle,
-//! and append their hashes to a [`RightEdge`](crate::RightEdge). Each bundle is verified separately. So
-//! bundles can come from several sources at once, one reader each, in any order, and those already stored
-//! stay valid if a later one fails.
 
 use alloc::{collections::BTreeMap, string::String, sync::Arc, vec::Vec};
 use core::cell::RefCell;
@@ -63,6 +57,44 @@ impl BundleItem {
 type ServedItem = (Vec<u8>, Option<Redaction>);
 
 /// A log at one checkpoint, read from one untrusted source.
+///
+/// Check the checkpoint with a [`Policy`](crate::Policy) first. To copy a log, let the reader [`confirm`](Self::confirm)
+/// the entries that you already have. Each bundle is verified separately, so bundles can come from several sources, one
+/// reader each, in any order.
+///
+/// ```no_run
+/// use jurat_log::{BundleItem, Entry, Fetch, LogReader, Note, Policy};
+/// use std::{fs, io, path::PathBuf};
+///
+/// /// A published copy on the disk.
+/// struct Folder(PathBuf);
+///
+/// impl Fetch for Folder {
+///     type Error = io::Error;
+///
+///     fn fetch(&mut self, path: &str, limit: usize) -> io::Result<Option<Vec<u8>>> {
+///         let file = self.0.join(path);
+///         match fs::metadata(&file) {
+///             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+///             Ok(found) if found.len() > limit as u64 => Err(io::ErrorKind::FileTooLarge.into()),
+///             _ => fs::read(file).map(Some),
+///         }
+///     }
+/// }
+///
+/// let policy = Policy::parse(&fs::read("policy.txt")?)?;
+/// let checkpoint = policy.check(&Note::parse(&fs::read("copy/checkpoint")?)?)?.checkpoint;
+/// let reader = LogReader::open(&checkpoint, Folder("copy".into()))?;
+/// for bundle in 0..reader.bundles() {
+///     for item in reader.entries(bundle)? {
+///         match item {
+///             BundleItem::Entry(bytes) => println!("{:?}", Entry::decode(&bytes)?),
+///             BundleItem::Erased(gap) | BundleItem::Withheld(gap) => println!("{gap}"),
+///         }
+///     }
+/// }
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
 #[derive(Debug)]
 pub struct LogReader<F> {
     size: TreeSize,

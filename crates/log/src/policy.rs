@@ -1,4 +1,6 @@
 //! Trust policies (C2SP tlog-policy): the accepted logs and witnesses, and the required quorum.
+//!
+//! Most callers only [parse](Policy::parse) one. A [`PolicyDraft`] builds one from its parts.
 
 use alloc::{boxed::Box, string::String, vec::Vec};
 use core::fmt;

@@ -9,7 +9,7 @@ use crate::{EMPTY_ROOT, Nodes, TreeSize, hash::push_parents, node_hash, tree_roo
 /// A Merkle tree in memory: the roots of all perfect subtrees, about two hashes per leaf.
 ///
 /// Use it for tests, small logs and comparisons. A log of any size needs only a
-/// [`RightEdge`] and its tiles.
+/// [`RightEdge`](crate::RightEdge) and its tiles.
 #[derive(Clone, Debug)]
 pub struct Tree {
     /// The roots of the perfect subtrees at each height. The leaves come first; that level always exists.

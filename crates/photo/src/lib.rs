@@ -1,6 +1,16 @@
 //! Finding a signed photo from a resized, cropped or edited copy.
 //!
 #![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
+//!
+//! # Items by task
+//!
+//! | to | use |
+//! |---|---|
+//! | read a picture, and hash it | [`Picture`], [`Hash`](struct@Hash), [`Shape`] |
+//! | write or read a list of photos | [`Row`], [`Rows`] |
+//! | find the original of a copy | [`Search`], [`Candidates`] |
+//! | mark where the two differ | [`Comparison`], [`Region`], [`Area`] |
+//! | draw pictures for tests | [`Drawing`] |
 // The first example needs the feature `decode`.
 #![cfg(any(not(doctest), feature = "decode"))]
 #![expect(

@@ -1,6 +1,20 @@
 //! The journal, log and index that a Jurat node keeps on disk.
 //!
 #![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
+//!
+//! # Items by task
+//!
+//! | to | use |
+//! |---|---|
+//! | open a data directory | [`DataDir`], [`StdFs`] |
+//! | keep a write-ahead log | [`Journal`] |
+//! | append to a log, and flush it | [`LogStore`], [`Batch`], [`LogEntry`], [`FlushPlan`] |
+//! | read entries, tiles and proofs | [`LogReader`] |
+//! | find and repair damage | [`fsck()`], [`scrub()`], [`repair`] |
+//! | keep copies of other logs | [`MirrorDir`], [`MirrorWriter`] |
+//! | keep a witness's keys and checkpoints | [`WitnessDir`] |
+//! | keep bulletins, addresses and evidence | [`BulletinStore`], [`AddressFile`], [`EvidenceDir`] |
+//! | test with crashes and faults | [`MemFs`], [`Fault`], [`Survivors`], [`Vfs`], [`ScratchFs`] |
 
 mod address_file;
 mod bulletin_store;

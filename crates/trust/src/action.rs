@@ -137,6 +137,19 @@ pub struct Recovery {
 }
 
 /// The effect of an approved proposal, besides being on record.
+///
+/// Under the latest rules, the council votes on it. One member proposes it, which counts as its approval, and the others
+/// approve until they are a quorum. Each signs with its federation's admin keys, at first its link key.
+///
+/// ```
+/// use jurat_trust::{Act, Action, Description, Draft, FederationId, OrderedTime, ProposalId, TeamId};
+///
+/// let action = Action::Suspend(FederationId::new("fed:lab")?);
+/// let (why, deadline) = (Description::new("Its keys have leaked")?, OrderedTime(1_800_000_000_000));
+/// let propose = Act::Propose(Draft::new(TeamId::none(), vec![], action.action_type()?, why, action.payload(), deadline)?);
+/// let approve = |proposal: ProposalId| Act::Approve { proposal, teams: vec![TeamId::none()] };
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Action {
     /// Adds a federation's node to the council.

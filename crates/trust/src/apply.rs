@@ -103,6 +103,7 @@ pub(crate) struct Plan<'a> {
     pub(crate) step: Step<'a>,
 }
 
+/// # Applying operations
 impl Registry {
     /// Applies an operation at the time that was ordered with it. If the operation is refused, nothing has
     /// changed, not even the time.

@@ -71,6 +71,7 @@ pub struct BootstrapStatus {
     pub can_rise: bool,
 }
 
+/// # Caps on scores
 impl Registry {
     /// Returns the progress of the trust of `source` in `target`.
     pub fn bootstrap_status(

@@ -377,6 +377,7 @@ pub enum Risk {
     },
 }
 
+/// # Collusion
 impl Registry {
     pub(crate) fn window(&self, at: OrderedTime) -> Window {
         Window {

@@ -59,6 +59,7 @@ pub(crate) const fn quorum(members: usize) -> usize {
     (members + faulty + 1).div_ceil(2)
 }
 
+/// # The council
 impl Registry {
     /// Returns the federations whose nodes order the log, by id: the founders and those added later, without
     /// those that were removed.

@@ -87,6 +87,7 @@ impl CheckedOperation {
     }
 }
 
+/// # Requests to enrol
 impl Registry {
     /// Refuses requests to enrol before the fifth rules. Members must not even order them, since programs that know
     /// only earlier rules can't decode such an entry.

@@ -7,6 +7,7 @@ use crate::{Draft, Outcome, ProposalId, Registry};
 /// Type of proposals that erase entries, under the fourth rules. The payload is their tombstones.
 pub const ERASE: &str = "log.erase";
 
+/// # Erasures
 impl Registry {
     /// Returns true if a draft proposes an erasure. Earlier rules only record this type.
     #[must_use]

@@ -224,6 +224,7 @@ pub struct FederationView {
     pub evidence: Vec<Digest>,
 }
 
+/// # Federations
 impl Registry {
     pub(crate) fn find(&self, id: &FederationId) -> Result<Index<Federation>, Rejection> {
         self.indexes.federations.get(id).copied().ok_or_else(|| Rejection::UnknownFederation(id.clone()))

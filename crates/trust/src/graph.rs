@@ -49,6 +49,7 @@ pub struct TrustGraph {
     pub trust: Vec<GraphTrust>,
 }
 
+/// # The trust graph
 impl Registry {
     /// Returns the graph of trust between federations.
     #[must_use]

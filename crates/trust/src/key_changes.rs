@@ -15,6 +15,7 @@ use crate::{
     table::Index,
 };
 
+/// # The standing of keys
 impl Registry {
     /// Returns the current standing of a key. Attestors' keys that no federation vouches for are
     /// [unknown](KeyStanding::Unknown), which is not held against them.
@@ -308,6 +309,7 @@ pub struct RetiredKey {
     pub successor: Option<KeyBytes>,
 }
 
+/// # Retired keys
 impl Registry {
     /// Returns the replaced and revoked keys of a federation's admins and teams, the most recently added
     /// first.

@@ -84,6 +84,7 @@ impl Claims {
     }
 }
 
+/// # The holders of keys
 impl Registry {
     /// Reports on any key, registered or not.
     #[must_use]

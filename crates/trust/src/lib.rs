@@ -1,6 +1,22 @@
 //! The registry of a Jurat network: a deterministic state machine over the ordered log.
 //!
 #![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
+//!
+//! # Items by task
+//!
+//! | to | use |
+//! |---|---|
+//! | found a registry, and apply operations | [`Registry`], [`RulesVersion`], [`Event`], [`Rejection`] |
+//! | sign an operation | [`Act`], [`Operation`], [`SignedOperation`], [`SequenceDomain`] |
+//! | register a federation | [`Registration`], [`KeySet`], [`NewTeam`], [`Settings`] |
+//! | enrol, rotate and revoke keys | [`Act::AddAttestors`], [`EnrolmentRequest`], [`Rotation`], [`RevocationTerms`], [`Operation::self_revocation`] |
+//! | look a key up | [`Registry::key_report`], [`Registry::key_standing`] |
+//! | trust another federation | [`Act::EstablishTrust`], [`Relationship`], [`Score`] |
+//! | propose a deal, and approve it | [`Draft`], [`Act::Approve`], [`Act::Witness`], [`ProposalStatus`] |
+//! | have the council vote | [`Action`], [`Admission`], [`WriterSetting`], [`PolicyChange`], [`Registry::tally`] |
+//! | query the state | [`Registry::federation`], [`Registry::proposal`], [`Registry::trust`], [`view`], [`collusion`] |
+//! | store the state, or prove a decision | [`Registry::snapshot`], [`Registry::restore`], [`ActionProof`] |
+//! | implement a node | [`quota`], [`standing`], [`Roster`] |
 #![cfg_attr(not(test), no_std)]
 
 extern crate alloc;

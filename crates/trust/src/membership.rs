@@ -61,6 +61,7 @@ impl Votes {
     }
 }
 
+/// # Seats, for a node
 impl Registry {
     /// Tells the registry who orders the log, for queries. Operations bring the roster of their own time.
     pub fn set_roster(&mut self, roster: Roster) {

@@ -9,6 +9,7 @@ use crate::{
     vote::Ballot,
 };
 
+/// # Checks before ordering, for a node
 impl Registry {
     /// Like [`check`](Self::check), but also refuses operations that the rules in force accept and that a node
     /// should not pass on: growth beyond the limits of the fourth rules, steps towards rules that this program

@@ -57,6 +57,7 @@ pub enum ActionProofError {
     NotDone(ProposalId),
 }
 
+/// # Proofs of decisions
 impl Registry {
     /// Proves that a proposal was carried out, for the digest that [`settle`](Self::settle) returned last.
     /// Returns `None` if the proposal was not carried out, or if the registry has changed since.

@@ -354,6 +354,7 @@ pub enum Proposals<'a> {
     Awaiting(&'a FederationId),
 }
 
+/// # Proposals
 impl Registry {
     /// Returns the proposal with this id.
     #[must_use]

@@ -71,6 +71,7 @@ fn read_operation<'a>(reader: &mut Reader<'a>) -> Result<&'a [u8], DecodeError> 
     reader.bytes(length, "proposal")
 }
 
+/// # Long payloads, for a node
 impl Registry {
     pub(crate) fn body_of(&self, checked: &CheckedOperation, draft: &Draft) -> Body {
         // An erasure that earlier rules only recorded can still be approved under the fourth.

@@ -1,4 +1,4 @@
-//! The allowance that pays for an entry of the log.
+//! The quota account that pays for an entry of the log.
 //!
 //! Members judge entries by slightly older states too. Records are never removed and keys never change hands, so a
 //! small [`QuotaAccounts`] and any later registry together answer for the moment at which it was taken.

@@ -18,6 +18,11 @@ use crate::{
 };
 
 /// Everything that the network agrees on besides the log's entries.
+///
+/// [Found](Self::founded_with) one, and [`apply`](Self::apply) operations in the log's order. [`advance`](Self::advance)
+/// its time without one, and [`settle`](Self::settle) it for the digest that the council certifies. Then ask it about a
+/// [`federation`](Self::federation), a [key](Self::key_report), a [`proposal`](Self::proposal) or [`trust`](Self::trust).
+/// The sections marked "for a node" matter only to an implementation of a council's member.
 #[derive(Clone, Debug)]
 pub struct Registry {
     pub(crate) network: NetworkId,
@@ -58,6 +63,7 @@ impl PartialEq for Registry {
 
 impl Eq for Registry {}
 
+/// # Founding, time and digest
 impl Registry {
     /// Creates a registry without federations.
     pub(crate) fn empty(network: NetworkId, rules: RulesVersion, time: OrderedTime, policy: Policy) -> Self {

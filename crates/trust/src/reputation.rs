@@ -5,6 +5,7 @@ use crate::{
     table::Index,
 };
 
+/// # Reputation
 impl Registry {
     /// Returns the weighted mean of the scores that active federations give a federation, rounded down. A
     /// score's weight is 1 plus the number of successful interactions, up to 100. Scores of federations that

@@ -9,6 +9,7 @@ use crate::{ActionType, ProposalStatus, Registry, proposal::Proposal};
 /// network's unit.
 pub const BULLETIN_PRICE: &str = "bulletins.price";
 
+/// # Resolutions
 impl Registry {
     /// Returns the payload of the latest approved proposal of a type, if a quorum of the present council's
     /// federations approved it. The type is one that the registry only records. From the fifth rules on, the council

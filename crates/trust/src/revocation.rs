@@ -182,6 +182,7 @@ impl RevocationNotice {
     }
 }
 
+/// # Repeated revocations, for a node
 impl Registry {
     /// Plans a key's revocation of itself. No threshold stands in its way: a thief could otherwise save a stolen
     /// key by registering it as the only admin of a federation.

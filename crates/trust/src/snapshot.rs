@@ -88,6 +88,7 @@ impl Parts<'_> {
     }
 }
 
+/// # Snapshots
 impl Registry {
     /// Encodes the whole state. Snapshots are as large as the state, so take one occasionally, not with every
     /// batch. After 1 024 revocations, those of keys without a federation are in the log alone, and not in a snapshot.

@@ -141,6 +141,7 @@ impl KeyRecord {
     }
 }
 
+/// # Records of standing, for a node
 impl Registry {
     /// Prepares for the operation at an index, so that [`changed_topics`](Self::changed_topics) returns only its changes.
     pub fn occasion(&mut self, index: u64) -> Occasion {

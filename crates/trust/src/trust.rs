@@ -242,6 +242,7 @@ pub struct TrustView {
     pub failed: u32,
 }
 
+/// # Trust
 impl Registry {
     pub(crate) fn plan_trust<'a>(
         &self,

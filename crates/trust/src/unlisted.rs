@@ -41,6 +41,7 @@ impl CheckedOperation {
     }
 }
 
+/// # Revocations that only the log records, for a node
 impl Registry {
     /// Returns true if the log may have a revocation of this key that the state lacks.
     #[must_use]

@@ -131,6 +131,7 @@ impl Operation {
     }
 }
 
+/// # Votes
 impl Registry {
     /// Returns true if a draft is put to a vote. A malformed motion counts, so that it is refused for its payload.
     pub(crate) fn opens_vote(&self, draft: &Draft) -> bool {

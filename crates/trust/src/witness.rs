@@ -22,6 +22,7 @@ pub struct EligibleWitness {
     pub score: Score,
 }
 
+/// # Witnesses
 impl Registry {
     /// Finds a proposal that this federation may witness now. A testimony stays valid even if the
     /// federation could no longer give it later.

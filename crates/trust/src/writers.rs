@@ -210,6 +210,7 @@ impl Writers {
     }
 }
 
+/// # Terms for writers
 impl Registry {
     /// Sets the terms with which a network begins. Rules before the fourth have none.
     #[must_use]

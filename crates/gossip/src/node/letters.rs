@@ -114,7 +114,7 @@ impl Letters {
 
 impl Node {
     /// Seals a text to another node and sends it until it has arrived, at most for a week. Both nodes may be
-    /// off in between; [`Application::arrived`](super::Application::arrived) reports the arrival.
+    /// off in between; [`arrived`](super::Application::arrived) reports the arrival.
     pub fn send(&mut self, recipient: &VerifyingKey, text: &[u8]) -> Result<LetterId, SendError> {
         if text.len() > MAX_TEXT_BYTES {
             return Err(SendError::TooLong(text.len()));

@@ -39,6 +39,7 @@ impl DamageRecord {
     }
 }
 
+/// # Damage
 impl LogReader {
     /// Describes the first damage that a read has found.
     #[must_use]

@@ -57,6 +57,7 @@ pub(super) const fn place_of(index: LeafIndex) -> usize {
     index.value().to_le_bytes()[0] as usize
 }
 
+/// # Entries
 impl LogReader {
     /// Returns one entry.
     pub fn entry(&self, index: LeafIndex) -> Result<Arc<[u8]>, LogError> {

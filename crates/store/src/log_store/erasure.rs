@@ -77,6 +77,7 @@ impl LogStore {
     }
 }
 
+/// # Erasures
 impl LogReader {
     /// Returns the index of each erased entry, with that of its decision.
     #[must_use]

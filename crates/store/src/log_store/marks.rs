@@ -44,6 +44,7 @@ fn short_operation(entry: &[u8]) -> Option<SignedOperation> {
     }
 }
 
+/// # Revocations
 impl LogReader {
     /// Returns a key's revocation of itself, if one took effect.
     pub fn self_revocation(&self, key: &KeyBytes) -> Result<Option<RevocationNotice>, LogError> {

@@ -33,6 +33,7 @@ pub const MAX_FOUND: usize = 1000;
 #[derive(Clone)]
 pub struct LogReader(pub(super) Arc<Shared>);
 
+/// # Searches, tiles, proofs and checkpoints
 impl LogReader {
     /// Returns the current state of the log: size, roots and last sequence.
     pub fn head(&self) -> LogHead {

@@ -46,6 +46,7 @@ impl KeptTops {
     }
 }
 
+/// # Proofs about subjects
 impl LogReader {
     /// Keeps the proofs at this size cheap while the log grows. Returns false after about the work of hashing `rows` rows,
     /// or once `is_wanted` returns false.

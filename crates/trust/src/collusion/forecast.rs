@@ -26,6 +26,7 @@ pub struct Bar {
     pub until: OrderedTime,
 }
 
+/// # Forecasts of collusion
 impl Registry {
     /// Returns the present and future bars between a federation and its partners.
     pub fn bars_of(&self, federation: &FederationId) -> Result<Vec<Bar>, Rejection> {

@@ -205,7 +205,7 @@ impl SignedOperation {
         self.assume_checked_with_requests(network)
     }
 
-    /// Like [`assume_checked`](Self::assume_checked), but takes the requests on trust too.
+    /// Like [`assume_checked`](Self::assume_checked), for a caller that has also verified the [requests](Self::requests).
     #[must_use]
     pub fn assume_checked_with_requests(self, network: NetworkId) -> CheckedOperation {
         let body = self.operation.encode();
