@@ -10,6 +10,9 @@ use super::CouncilHistory;
 
 /// Returns the operation as it must be applied at this sequence, with the members of that time. If it is an
 /// accusation with valid evidence under the councils up to this sequence, the convicted member is added.
+///
+/// To replay a log, take the sequence and the time from the last [`OrderedTime`](jurat_log::OrderedTime) entry before each
+/// operation, and [`advance`](jurat_trust::Registry::advance) the registry to each such time. Skip refused entries.
 #[must_use]
 pub fn judge_evidence(
     operation: &Arc<CheckedOperation>,
@@ -28,7 +31,6 @@ pub fn judge_evidence(
 
 impl CouncilHistory {
     /// Returns the members and the former members as of an epoch.
-    #[doc(hidden)]
     #[must_use]
     pub fn roster(&self, epoch: Epoch) -> Roster {
         let seats = self.seats().filter(|seat| seat.joined <= epoch);

@@ -81,6 +81,8 @@ struct Approved {
 /// for it.
 ///
 /// It names the epoch that it ends, so it can be executed at most once, and only by the intended council.
+///
+/// [Create](Self::new) one, have a quorum [`sign`](Self::sign) it, and submit [its entry](Self::to_entry).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct CouncilChange {
     epoch: Epoch,
@@ -92,6 +94,7 @@ pub struct CouncilChange {
 
 /// Reasons for which a change does not take effect.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum ChangeRefusal {
     /// The change ends a different epoch from the council's current one.
     #[error(
@@ -215,14 +218,13 @@ impl CouncilChange {
         }
     }
 
-    /// Adds a member's signature. It replaces an earlier one by the same member, and any proposals.
+    /// Adds a member's signature, made with its [voting key](crate::CouncilHistory::voting_key). It replaces an earlier one by the same member, and any proposals.
     pub fn sign(&mut self, id: ReplicaId, vote: &SigningKey, network: NetworkId) {
         let signature = CHANGE.sign(vote, network, &self.body());
         self.insert(id, signature);
     }
 
     /// Returns true if two changes differ at most in their authority.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_copy_of(&self, other: &Self) -> bool {
         (self.epoch, &self.change, &self.invitation) == (other.epoch, &other.change, &other.invitation)

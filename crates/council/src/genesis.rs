@@ -6,9 +6,12 @@ use std::fmt;
 
 use jurat_bulletin::{Rules, WorkRules};
 use jurat_crypto::{Digest, KeyName, KeyUse, NetworkId, Seed, SignatureType, VerifyingKey, Vkey};
-use jurat_log::{CouncilMember, Origin, Policy, PolicyError, PolicyWord};
+use jurat_log::{
+    Origin, Policy,
+    policy::{CouncilMember, PolicyError, PolicyWord},
+};
 use jurat_pbft::{Council, CouncilError, Epoch, MAX_MEMBERS, ReplicaId, quorum};
-use jurat_trust::{FederationId, Registry, RegistryRules, RulesVersion, WriterPolicy};
+use jurat_trust::{FederationId, Registry, RulesVersion, WriterPolicy};
 use serde::{Deserialize, Serialize};
 
 pub use work::{WorkError, WorkJson};
@@ -99,6 +102,7 @@ impl Member {
 
 /// An error creating or reading a genesis.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum GenesisError {
     /// The number of members is invalid, or two members have the same voting key.
     #[error(transparent)]
@@ -126,7 +130,7 @@ pub enum GenesisError {
     RegistryRules(u8),
     /// No policy can be created for the members.
     #[error("can't create a policy for this council: {0}")]
-    Policy(String),
+    Policy(#[from] PolicyError),
 }
 
 /// The first council of a network.
@@ -166,7 +170,7 @@ impl TryFrom<GenesisFile> for Genesis {
         let work = file.work.map(|work| work.rules()).transpose()?.unwrap_or_default();
         let genesis = Self::founded_with(RulesVersion::FIRST, origin, file.members)?.with_work_rules(work);
         let genesis = Self { writers: file.writers, ..genesis };
-        let number = file.registry_rules.unwrap_or(RegistryRules::First.number());
+        let number = file.registry_rules.unwrap_or(RulesVersion::FIRST.number());
         if file.writers.is_some() && number < RulesVersion::FOURTH.number() {
             return Err(GenesisError::RegistryRules(number));
         }
@@ -176,7 +180,7 @@ impl TryFrom<GenesisFile> for Genesis {
             // The first version must be omitted, so that the genesis has one spelling, as its network has one
             // id.
             Some(number) => match RulesVersion::numbered(number) {
-                Some(rules) if rules.base() != RegistryRules::First => Ok(genesis.with_rules_version(rules)),
+                Some(rules) if rules != RulesVersion::FIRST => Ok(genesis.with_rules_version(rules)),
                 _ => Err(GenesisError::RegistryRules(number)),
             },
         }
@@ -187,7 +191,7 @@ impl From<Genesis> for GenesisFile {
     fn from(genesis: Genesis) -> Self {
         let work = Some(WorkJson::new(&genesis.work));
         let rules = genesis.registry_rules;
-        let registry_rules = (rules.base() != RegistryRules::First).then(|| rules.number());
+        let registry_rules = (rules != RulesVersion::FIRST).then(|| rules.number());
         Self {
             origin: genesis.origin.as_str().to_owned(),
             members: genesis.members,
@@ -243,7 +247,6 @@ impl Genesis {
     }
 
     /// Sets the terms for writers, and the latest rules, which such terms need.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_writers(self, writers: WriterPolicy) -> Self {
         let writers = (writers != WriterPolicy::default()).then_some(writers);
@@ -251,7 +254,6 @@ impl Genesis {
     }
 
     /// The terms for writers with which the log begins.
-    #[doc(hidden)]
     #[must_use]
     pub fn writers(&self) -> WriterPolicy {
         self.writers.unwrap_or_default()
@@ -358,22 +360,16 @@ impl Genesis {
         self.members.get(usize::from(id.0))
     }
 
-    /// Returns the member with this link key.
-    #[must_use]
-    #[deprecated(note = "use `CouncilHistory::seat_with_link`, which knows later members too")]
-    pub fn member_with_link(&self, key: &VerifyingKey) -> Option<ReplicaId> {
-        let place = self.members.iter().position(|member| member.link.key() == key)?;
-        u16::try_from(place).ok().map(ReplicaId)
-    }
-
     /// Returns the consensus council of epoch 0.
     pub fn council(&self) -> Result<Council, GenesisError> {
         let keys = self.members.iter().map(|member| *member.vote.key()).collect();
         Ok(Council::new(self.network, Epoch(0), keys)?)
     }
 
-    /// Returns the policy that verifies this council's receipts. `urls` are the members' HTTP addresses,
-    /// ordered by id; missing ones are omitted.
+    /// Returns the policy of the founders. If the council may have changed since, use
+    /// [`CouncilHistory::policy_for`](crate::CouncilHistory::policy_for).
+    ///
+    /// `urls` are the members' HTTP addresses, ordered by id; missing ones are omitted.
     pub fn policy(&self, urls: &[String]) -> Result<Policy, GenesisError> {
         let members = self.members.iter().enumerate();
         policy_of_members(members.map(|(i, member)| (member, urls.get(i).map(String::as_str))))
@@ -398,13 +394,12 @@ impl Genesis {
 pub(super) fn policy_of_members<'a>(
     members: impl Iterator<Item = (&'a Member, Option<&'a str>)>,
 ) -> Result<Policy, GenesisError> {
-    let policy_error = |error: PolicyError| GenesisError::Policy(error.to_string());
     let members: Vec<CouncilMember> = members
         .map(|(member, url)| {
-            let url = url.map(PolicyWord::new).transpose().map_err(policy_error)?;
-            let name = PolicyWord::new(member.name.as_str()).map_err(policy_error)?;
+            let url = url.map(PolicyWord::new).transpose()?;
+            let name = PolicyWord::new(member.name.as_str())?;
             Ok(CouncilMember { name, log: member.log.clone(), cosigner: member.cosign.clone(), url })
         })
         .collect::<Result<_, GenesisError>>()?;
-    Policy::council(&members, quorum(members.len())).map_err(policy_error)
+    Ok(Policy::council(&members, quorum(members.len()))?)
 }

@@ -22,6 +22,7 @@ pub const MAX_HISTORY_BYTES: usize = 16 << 20;
 /// A member's place in the history. Its id is never reused, and a former member can't return with the same
 /// name or any of the same keys. Only the node that replaces a member may take over its name.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub struct Seat {
     /// Id of the member.
     pub id: ReplicaId,
@@ -39,6 +40,7 @@ pub struct Seat {
 
 /// An error reading or verifying a history.
 #[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum HistoryError {
     /// The history has too many bytes.
     #[error("a council's history has at most {MAX_HISTORY_BYTES} bytes, this one has {0}")]
@@ -62,6 +64,7 @@ pub enum HistoryError {
 
 /// An error determining the epoch of a checkpoint.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum EpochOfError {
     /// The batch stamp is malformed.
     #[error(transparent)]
@@ -90,6 +93,9 @@ pub enum EpochOfError {
     /// The checkpoint is at the end of an epoch, and the council certified a different root there.
     #[error("the checkpoint's root is not the one that the council certified for {0} entries")]
     OtherRoot(TreeSize),
+    /// The members of the checkpoint's epoch make no valid policy.
+    #[error(transparent)]
+    Policy(#[from] GenesisError),
 }
 
 /// All councils of a network, verified from the genesis on.
@@ -142,7 +148,6 @@ impl CouncilHistory {
     }
 
     /// Adds a step that this node has executed. Such a step may lack the proof that others need.
-    #[doc(hidden)]
     pub fn push_executed(&mut self, step: EpochStep) -> Result<&Council, StepError> {
         if step.change.follow(self)? != step.link.change {
             return Err(StepError::OtherChange);
@@ -225,7 +230,7 @@ impl CouncilHistory {
     }
 }
 
-/// Current and former members.
+/// # Current and former members
 impl CouncilHistory {
     /// All current and former members, ordered by id.
     pub fn seats(&self) -> impl Iterator<Item = &Seat> {
@@ -275,7 +280,7 @@ impl Seat {
     }
 }
 
-/// The signatures that count at each size of the log.
+/// # The signatures that count at each size of the log
 impl CouncilHistory {
     /// Returns the epoch whose members sign checkpoints of this size. The last size of an epoch still belongs
     /// to it; larger sizes belong to the next.
@@ -301,6 +306,28 @@ impl CouncilHistory {
             Some(step) if step.root != *checkpoint.root() => Err(EpochOfError::OtherRoot(size)),
             _ => Ok(epoch),
         }
+    }
+
+    /// Returns the policy that verifies a checkpoint, and the receipts with it: that of [its epoch](Self::epoch_of).
+    ///
+    /// ```no_run
+    /// use jurat_council::CouncilHistory;
+    /// use jurat_crypto::Digest;
+    /// use jurat_log::{Checkpoint, Note, Receipt, verify_receipt};
+    /// use std::fs;
+    ///
+    /// let history = CouncilHistory::from_json(&fs::read("council.json")?)?;
+    /// let receipt = fs::read("report.txt.jurat")?;
+    /// let note = Note::parse(Receipt::parse(&receipt)?.checkpoint().as_bytes())?;
+    /// let policy = history.policy_for(&Checkpoint::parse(note.text())?)?;
+    /// verify_receipt(&receipt, &Digest::of(&fs::read("report.txt")?), &policy)?;
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    ///
+    /// The keys of an ended epoch may have leaked since. `jurat-verify` also asks the log whether it has the entry.
+    pub fn policy_for(&self, checkpoint: &Checkpoint) -> Result<Policy, EpochOfError> {
+        let members = self.members_of(self.epoch_of(checkpoint)?);
+        Ok(policy_of_members(members.map(|seat| (&seat.member, seat.http.as_ref().map(HttpUrl::as_str))))?)
     }
 
     /// Returns the policy that verifies receipts of an epoch, or `None` if the history does not reach it.
@@ -340,7 +367,7 @@ impl CouncilHistory {
     }
 }
 
-/// The stored form of a history.
+/// # The stored form
 impl CouncilHistory {
     /// Encodes the steps with the layout in `docs/formats.md`. The genesis is stored separately.
     #[must_use]

@@ -1,18 +1,28 @@
 //! A Jurat council's genesis, changes and verified history, without I/O.
 //!
 #![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
+//!
+//! # Items by task
+//!
+//! | to | use |
+//! |---|---|
+//! | read a history, and list its members | [`CouncilHistory::from_json`], [`CouncilHistory::members_of`], [`Seat`] |
+//! | get the policy for a checkpoint or a receipt | [`CouncilHistory::policy_for`], [`policy_for_epoch`] |
+//! | found a council | [`Genesis`], [`Member`], [`Founder`] |
+//! | add, remove or replace a member | [`Newcomer`], [`MembershipChange`], [`CouncilChange`] |
+//! | replay the registry from a log | [`Genesis::registry`], [`judge_evidence`], [`judge_attestation`] |
+//! | implement a node | [`EpochStep`], [`Rejoin`], [`standing`], [`layout`] |
 
 mod accusation;
 mod change;
-mod deprecated;
 mod epoch_policy;
 mod founder;
 mod genesis;
 mod history;
 pub mod layout;
 mod newcomer;
-mod recorder;
 mod refusal;
+pub mod standing;
 
 pub use accusation::judge_evidence;
 pub use change::rejoin::{MAX_REJOINS, Rejoin, voting_key};
@@ -23,9 +33,9 @@ pub use genesis::{Genesis, GenesisError, Member, MemberName, MemberNameError, Wo
 pub use history::{
     CouncilHistory, EpochOfError, EpochStep, HistoryError, MAX_HISTORY_BYTES, Seat, StepError, state_digest,
 };
+pub use jurat_pbft::{Epoch, ReplicaId, Sequence};
 pub use jurat_trust::RulesVersion;
+#[doc(inline)]
 pub use layout::LayoutError;
 pub use newcomer::{AddressError, HttpUrl, Newcomer, NewcomerError, PeerAddress};
-pub use recorder::{Earlier, Recorder, standing_in, standing_subject};
-pub use refusal::{OrderRefusal, judge_attestation, judge_attestor};
-pub use refusal::{judge_by_key, judge_subjects};
+pub use refusal::{OrderRefusal, judge_attestation, judge_subjects};

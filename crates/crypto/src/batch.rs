@@ -16,7 +16,7 @@ use self::{
     challenges::Challenges,
     sums::Sums,
 };
-use crate::{Digest, KeyCache, Signature, VerifyError, VerifyingKey, ed25519::Equation, key_table::KeyTable};
+use crate::{Digest, Signature, VerifyError, VerifyingKey, ed25519::Equation, key_table::KeyTable};
 
 /// Number of signatures that make up for the higher fixed cost of a sum in lanes.
 const MIN_IN_LANES: usize = 4;
@@ -99,11 +99,6 @@ impl SignatureBatch {
     pub fn find_invalid(self, rng: impl CryptoRng) -> Vec<usize> {
         let weights = self.weights(rng);
         self.find_weighted(&weights)
-    }
-
-    /// The same as [`find_invalid`](Self::find_invalid); stays for existing programs.
-    pub fn find_invalid_with(self, rng: impl CryptoRng, _keys: &mut KeyCache) -> Vec<usize> {
-        self.find_invalid(rng)
     }
 
     /// Returns the arithmetic in vector lanes, if the processor has it and it is faster for this batch.

@@ -14,7 +14,7 @@ use jurat_log::{InclusionProof, LeafIndex, SearchTerm, SubjectRoot, TreeSize, Un
 use jurat_member::LedgerError;
 use jurat_member::{Appended, CheckedEntry, Core, Ledger, MAX_DERIVED_ENTRIES, StateToStore};
 use jurat_store::{Batch, FlushPlan, LogEntry, LogError, LogReader, LogStore};
-use jurat_trust::{KeyBytes, Notice, Revision};
+use jurat_trust::{KeyBytes, Revision, RevocationNotice};
 
 use crate::replication::Replication;
 
@@ -42,7 +42,7 @@ impl StoredLedger {
     pub fn new(mut store: LogStore) -> Result<Self, LogError> {
         store.obey_erasures()?;
         // A decided batch can't be refused, however many records it has. The core waits for room between batches.
-        store.accept_any_batch();
+        store.limit_unflushed(usize::MAX);
         let reader = store.reader();
         let certified = reader.latest_checkpoint()?.map_or(TreeSize::EMPTY, |(size, _)| size);
         Ok(Self {
@@ -249,7 +249,7 @@ impl Ledger for StoredLedger {
         true
     }
 
-    fn self_revocation(&self, key: &KeyBytes) -> Result<Option<Notice>, LedgerError> {
+    fn self_revocation(&self, key: &KeyBytes) -> Result<Option<RevocationNotice>, LedgerError> {
         self.reader.self_revocation(key).map_err(ledger_error)
     }
 

@@ -4,7 +4,7 @@ use alloc::string::String;
 
 use jurat_log::{Checkpoint, Note, TreeSize, UnixMillis};
 
-use crate::{MAX_RETRY_AFTER_SECONDS, Peer, SyncTimes};
+use crate::{SyncTimes, peers::Peer, sync_times::MAX_RETRY_AFTER_SECONDS};
 
 /// Maximum length of a stored failure description, in bytes.
 const MAX_ERROR_BYTES: usize = 512;
@@ -43,6 +43,7 @@ impl SourceFailure {
 
 /// The state of a source, as shown to the operator.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
 pub struct SourceState {
     /// Size of the log at the source when it was last asked.
     pub size: Option<TreeSize>,

@@ -22,9 +22,10 @@ use alloc::{
 use jurat_log::{Checkpoint, EMPTY_ROOT, ForkEvidence, MAX_NOTE_BYTES, Note, Origin, TreeSize, UnixMillis};
 
 use crate::{
-    FollowCounts, FollowOutput, GetFailure, Judge, MAX_FOLLOWED_SOURCES, Peer, RequestId, SourceFailure,
+    FollowCounts, FollowOutput, GetFailure, Judge, MAX_FOLLOWED_SOURCES, RequestId, SourceFailure,
     SourceState, Supplier, SyncTimes,
     followed_source::{FollowedSource, Offer, Standing},
+    peers::Peer,
 };
 use job::{Job, Run};
 
@@ -55,10 +56,11 @@ pub struct Follower {
 
 /// An error using the stored checkpoint.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum StoredCheckpointError {
     /// The checkpoint can't be read.
     #[error("the stored checkpoint can't be read: {0}")]
-    Unreadable(String),
+    Unreadable(#[from] jurat_log::CheckpointError),
     /// The checkpoint belongs to another log.
     #[error("the stored checkpoint is of the log {0}")]
     Origin(Origin),
@@ -88,12 +90,10 @@ impl Follower {
         sources: usize,
         head: Option<Note>,
     ) -> Result<Self, StoredCheckpointError> {
-        let unreadable =
-            |error: jurat_log::CheckpointError| StoredCheckpointError::Unreadable(error.to_string());
         let head = match head {
             None => None,
             Some(note) => {
-                let checkpoint = Checkpoint::parse(note.text()).map_err(unreadable)?;
+                let checkpoint = Checkpoint::parse(note.text())?;
                 if *checkpoint.origin() != origin {
                     return Err(StoredCheckpointError::Origin(checkpoint.origin().clone()));
                 }
@@ -125,8 +125,9 @@ impl Follower {
         self
     }
 
-    /// Accepts stand-ins for erased and withheld entries of a council's log. The caller has to judge them.
-    #[doc(hidden)]
+    /// Accepts placeholders for erased and withheld entries of a council's log. Only their leaf hashes are verified,
+    /// so the caller has to judge them. If a source lacks a bundle, answer with the one at its
+    /// [other path](jurat_log::redaction::redacted_path).
     #[must_use]
     pub const fn taking_redacted(mut self) -> Self {
         self.takes_redacted = true;
@@ -147,9 +148,8 @@ impl Follower {
         }
     }
 
-    /// Ends the rest of a source that has failed, because the caller has reached it in another way.
-    #[doc(hidden)]
-    pub fn end_rest(&mut self, source: usize) {
+    /// Ends the backoff of a source that has failed, because the caller has reached it in another way.
+    pub fn end_backoff(&mut self, source: usize) {
         if let Some(source) = self.sources.get_mut(source).filter(|source| source.state.failures > 0) {
             source.state.due = None;
         }

@@ -16,7 +16,7 @@ use alloc::{format, string::String, vec::Vec};
 use jurat_crypto::{KeyName, NetworkId, SigningKey, Vkey};
 use jurat_log::{Note, NoteError, NoteText, NoteVerifyError, UnixMillis, UnixSeconds};
 
-use crate::{Address, Role, Transport};
+use crate::{Address, Transport, peers::Role};
 
 /// Maximum number of peers in a manifest.
 pub const MAX_MANIFEST_PEERS: usize = 100;
@@ -26,7 +26,7 @@ pub const MAX_MANIFEST_PEERS: usize = 100;
 pub const MAX_MANIFEST_SECONDS: u64 = 400 * 86_400;
 
 /// Maximum time by which a manifest's issue may be ahead of our clock, in seconds.
-pub const MANIFEST_CLOCK_SKEW_SECONDS: u64 = 300;
+const MANIFEST_CLOCK_SKEW_SECONDS: u64 = 300;
 
 const LABEL: &str = "jurat/v1/bootstrap";
 
@@ -41,6 +41,7 @@ pub struct BootstrapManifest {
 
 /// An error making or opening a manifest.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum ManifestError {
     /// The bytes are not a signed note.
     #[error("the bootstrap manifest is not a signed note: {0}")]
@@ -220,7 +221,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::{Bucket, PeerKey, PeerStore, Source};
+    use crate::peers::{Bucket, PeerKey, PeerStore, Source};
 
     const ISSUED: u64 = 1_700_000_000;
     const UNTIL: u64 = ISSUED + 30 * 86_400;

@@ -8,13 +8,16 @@ use core::cmp::Reverse;
 
 use jurat_log::UnixMillis;
 
-use crate::{Address, BootstrapManifest, Bucket, Failure, Peer, PeerKey, Role, Source, Success, Transport};
+use crate::{
+    Address, Transport,
+    peers::{BootstrapManifest, Bucket, Failure, Peer, PeerKey, Role, Source, Success},
+};
 
 /// Maximum number of entries in a store.
 pub const MAX_PEERS: usize = 10_000;
 
 /// Maximum number of entries named by other peers. The rest is reserved for the operator and for manifests.
-pub const MAX_RUNTIME_PEERS: usize = 9_000;
+pub(crate) const MAX_RUNTIME_PEERS: usize = 9_000;
 
 /// The transports that a node uses for syncing.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -47,6 +50,7 @@ pub enum Added {
 
 /// An error adding a peer to a full store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum PeersFull {
     /// Other peers have named as many as they may, and none of these is unhealthy.
     #[error(
@@ -297,7 +301,7 @@ mod tests {
         assert_eq!(store.len(), MAX_PEERS);
     }
 
-    const UNHEALTHY: u32 = crate::UNHEALTHY_FAILURES;
+    const UNHEALTHY: u32 = crate::peers::UNHEALTHY_FAILURES;
 
     #[test]
     fn due_peers_come_in_the_order_of_the_rules() {

@@ -71,6 +71,7 @@ impl Ways {
 
 /// Messages received over the links since the last [`Simulation::take_traffic`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
 pub struct Traffic {
     /// Messages with a body.
     pub bodies: u64,
@@ -230,7 +231,7 @@ impl Simulation {
 
     /// Returns true if every living node has every broadcast, including those from before its start.
     #[must_use]
-    pub fn all_have_all(&self) -> bool {
+    pub(crate) fn all_have_all(&self) -> bool {
         self.nodes.values().all(|node| self.spreads.keys().all(|id| node.has(id)))
     }
 

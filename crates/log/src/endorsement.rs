@@ -6,12 +6,13 @@ use core::ptr;
 use jurat_crypto::{KeyName, Vkey};
 
 use crate::{
-    BatchStamp, Checkpoint, CheckpointError, Note, NoteKey, NoteSignature, Origin, Policy, UnixMillis,
-    UnixSeconds, council_quorum, foreign_log::all_origins, note_key::LineKey as _,
+    BatchStamp, Checkpoint, CheckpointError, LogKey, Note, NoteKey, NoteSignature, Origin, Policy,
+    UnixMillis, UnixSeconds, note_key::LineKey as _, policy::council_quorum,
 };
 
 /// A checkpoint that a policy accepts, with its signers.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub struct Endorsement {
     /// The signed checkpoint.
     pub checkpoint: Checkpoint,
@@ -41,6 +42,7 @@ pub struct Cosigner {
 
 /// An error checking a note against a policy.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum EndorsementError {
     /// The text is not a checkpoint.
     #[error(transparent)]
@@ -71,13 +73,13 @@ pub enum EndorsementError {
 }
 
 impl Endorsement {
-    /// Time of the checkpoint: the one agreed on by the log's members, or else the [date](Self::quorum_date)
-    /// given by a quorum.
+    /// The time that the checkpoint claims: the one agreed on by the log's members, or else the
+    /// [date](Self::quorum_date) given by a quorum.
     ///
     /// A council's primary chooses the agreed time, and a faulty one can backdate it. For the time by which an entry
-    /// is proven to have existed, use `jurat_verify::Statement::no_later_than`.
+    /// is proven to have existed, use [`CosignedTimes`](crate::CosignedTimes).
     #[must_use]
-    pub fn time(&self) -> Option<UnixMillis> {
+    pub fn claimed_time(&self) -> Option<UnixMillis> {
         let agreed = BatchStamp::of(&self.checkpoint).ok().flatten().filter(|_| self.extensions_agreed);
         let dated = || self.quorum_date.map(|date| UnixMillis(date.value().saturating_mul(1000)));
         agreed.map(|stamp| stamp.time).or_else(dated)
@@ -85,14 +87,17 @@ impl Endorsement {
 }
 
 impl Policy {
-    /// Checks the note of a checkpoint: at least one listed key of its origin must have signed it, and a
-    /// quorum of the listed witnesses must have cosigned it.
+    /// Checks the signatures of a checkpoint, even under a weak policy; for a receipt, use
+    /// [`verify_receipt`](crate::verify_receipt).
     ///
+    /// At least one listed key of the checkpoint's origin must have signed it, and a quorum of the listed witnesses
+    /// must have cosigned it.
     /// Signatures by unlisted keys are ignored, but one invalid signature by a listed key makes the check
     /// fail, whatever else the note has. Each cosigner counts once, even with several signature lines. This
-    /// does not check that the policy itself is [strong enough](Self::council_weakness).
+    /// does not check that the policy itself is [strong enough](Self::council_weakness): a mirror may follow a log
+    /// without any witness.
     pub fn check(&self, note: &Note) -> Result<Endorsement, EndorsementError> {
-        let Signers { checkpoint, logs, ml_dsa_logs, cosigned } = self.read_signers(note)?;
+        let Signers { checkpoint, logs, ml_dsa_logs, cosigned, .. } = self.read_signers(note)?;
         let has_cosigned = |position: usize| {
             let vkey = &self.witnesses()[position].vkey;
             cosigned.iter().any(|(cosigner, _)| ptr::eq(*cosigner, vkey))
@@ -182,16 +187,17 @@ impl Policy {
 
     /// Returns the listed keys of this origin and the listed witnesses whose signatures on a checkpoint's
     /// note verify. At least one key of the log must have signed; a quorum is not required.
-    pub(crate) fn signers(&self, note: &Note) -> Result<Vec<NoteKey>, EndorsementError> {
-        let Signers { logs, ml_dsa_logs, cosigned, .. } = self.read_signers(note)?;
-        let logs = logs.into_iter().map(|vkey| vkey.clone().into()).chain(ml_dsa_logs.into_iter().cloned());
-        Ok(logs.chain(cosigned.into_iter().map(|(vkey, _)| vkey.clone())).collect())
+    pub(crate) fn signers(&self, note: &Note) -> Result<Vec<LogKey>, EndorsementError> {
+        let Signers { foreign, logs, ml_dsa_logs, cosigned, .. } = self.read_signers(note)?;
+        let others = ml_dsa_logs.into_iter().chain(cosigned.into_iter().map(|(vkey, _)| vkey));
+        let native = logs.into_iter().cloned().map(LogKey::from).chain(others.cloned().map(LogKey::from));
+        Ok(foreign.into_iter().cloned().chain(native).collect())
     }
 
     fn read_signers(&self, note: &Note) -> Result<Signers<'_>, EndorsementError> {
         let checkpoint = Checkpoint::parse(note.text())?;
         let is_origin = |name: &KeyName| name.as_str() == checkpoint.origin().as_str();
-        if !all_origins(self).any(|origin| origin == checkpoint.origin().as_str()) {
+        if !self.origins().any(|origin| origin == checkpoint.origin().as_str()) {
             return Err(EndorsementError::UnknownOrigin(checkpoint.origin().clone()));
         }
         // Valid lines by logs of other origins are ignored, as are cosignatures by unlisted keys.
@@ -214,13 +220,14 @@ impl Policy {
         if logs.is_empty() && ml_dsa_logs.is_empty() && foreign.is_empty() {
             return Err(EndorsementError::NoLogSignature(checkpoint.origin().clone()));
         }
-        Ok(Signers { checkpoint, logs, ml_dsa_logs, cosigned })
+        Ok(Signers { checkpoint, foreign, logs, ml_dsa_logs, cosigned })
     }
 }
 
 /// Signers of a note, whether they suffice or not.
 struct Signers<'p> {
     checkpoint: Checkpoint,
+    foreign: Vec<&'p LogKey>,
     logs: Vec<&'p Vkey>,
     ml_dsa_logs: Vec<&'p NoteKey>,
     cosigned: Vec<(&'p NoteKey, Option<UnixSeconds>)>,

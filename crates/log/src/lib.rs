@@ -1,6 +1,25 @@
 //! Merkle tree, tiles, checkpoints, policies and receipts of a Jurat log.
 //!
 #![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
+//!
+//! # Items by task
+//!
+//! | to | use |
+//! |---|---|
+//! | check a receipt, or a proof about a file | [`verify_receipt`], [`verify_leaf`], [`verify_subject`], [`Policy`], [`Failed`] |
+//! | check a checkpoint, and date it | [`Note`], [`Policy::check`], [`Endorsement`], [`CosignedTimes`] |
+//! | read a log | [`LogReader`], [`Fetch`], [`BundleItem`], [`Entry`] |
+//! | sign a statement, or read one | [`Statement`], [`Subject`], [`Attestation`], [`validate_attestation`] |
+//! | withdraw a statement | [`withdrawal_subject`], [`WITHDRAWAL_TYPE`] |
+//! | keep a tree, and prove things about it | [`Tree`], [`leaf_hash`], [`InclusionProof`], [`ConsistencyProof`], [`Subtree`] |
+//! | sign checkpoints, and write receipts | [`Checkpoint`], [`Note`], [`Cosignature`], [`Receipt`] |
+//! | publish a log as tiles | [`RightEdge`], [`Tile`], [`TileCoord`], [`push_entry`], [`TiledNodes`], [`lookup`] |
+//! | cosign a log, or ask for cosignatures | [`Witness`], [`witness`] |
+//! | prove a split view | [`ForkEvidence`] |
+//! | build a policy without its text | [`policy`] |
+//! | keep a subject map | [`SubjectMap`], [`SearchTerm`], [`subject`] |
+//! | erase or withhold entries | [`Erasure`], [`Redaction`], [`Tombstone`], [`redaction`] |
+//! | read files that an editor has changed | [`read_saved_text`], [`restore_text`], [`decode_text`] |
 #![cfg_attr(not(test), no_std)]
 
 extern crate alloc;
@@ -29,11 +48,11 @@ mod inclusion_batch;
 mod json;
 mod log_key;
 mod log_reader;
-mod lookup;
+pub mod lookup;
 #[cfg(feature = "ml-dsa")]
 mod ml_dsa_cosignature;
 mod nodes;
-pub mod note;
+mod note;
 mod note_key;
 mod note_signature;
 mod plain;
@@ -42,7 +61,7 @@ mod policy_text;
 mod proof;
 mod quorum;
 mod receipt;
-mod redaction;
+pub mod redaction;
 mod right_edge;
 mod saved_text;
 mod search_term;
@@ -51,11 +70,9 @@ mod standing_entry;
 mod statement;
 mod statement_outline;
 pub mod subject;
-mod subject_cache;
+mod subject_batch;
 mod subject_map;
 mod subject_node;
-mod subject_page;
-mod subject_pages;
 mod subject_proof;
 mod subject_trie;
 mod subtree;
@@ -65,13 +82,12 @@ mod tile_coord;
 mod tiled_nodes;
 mod time;
 mod tombstone;
-pub mod tree;
+mod tree;
 mod verify;
 pub mod witness;
 mod witness_answer;
 mod witness_client;
 
-pub use add_checkpoint::{AddCheckpoint, AddCheckpointError, MAX_ADD_CHECKPOINT_BYTES};
 pub use attestation::{Attestation, AttestationError};
 pub use attestation_view::AttestationView;
 pub use attribution::{WITHDRAWAL_TYPE, fingerprint, key_and_payload, withdrawal_subject};
@@ -87,7 +103,6 @@ pub use entry::{
     Entry, EntryError, MAX_COUNCIL_CHANGE_BYTES, MAX_OPERATION_ENTRY_BYTES, OpaqueChange, OpaqueOperation,
     OrderedTime, PrivateCommitment, RefusedEntry, is_attestation, is_refused, refused_form, submitted_form,
 };
-pub use foreign_log::{all_log_urls, all_origins};
 pub use fork_evidence::{ForkEvidence, ForkEvidenceError, ForkSigners, MAX_FORK_EVIDENCE_BYTES};
 pub use frontier::{Frontier, FrontierError};
 pub use hash::{EMPTY_ROOT, leaf_hash, leaf_hashes, node_hash};
@@ -96,8 +111,7 @@ pub use inclusion_batch::{FailedInclusion, Inclusion, verify_inclusions};
 pub use json::check_nesting;
 pub use json::{JsonError, JsonProblem};
 pub use log_key::LogKey;
-pub use log_reader::{Fetch, LogReader, ReadError};
-pub use lookup::{LOOKUP_RUN, LookupRun, MAX_LOOKUP_BYTES, looked_up, lookup_path};
+pub use log_reader::{BundleItem, Fetch, LogReader, ReadError};
 #[cfg(feature = "ml-dsa")]
 pub use ml_dsa_cosignature::MlDsaCosignature;
 pub use nodes::{Nodes, tree_root};
@@ -107,19 +121,13 @@ pub use note::{
 };
 pub use note_key::NoteKey;
 pub use note_signature::{MAX_SIGNATURE_LINE_BYTES, NoteSignature, SignatureLineError};
-pub use plain::{is_inside, plain_cosignatures, plain_text};
-pub use policy::{
-    CouncilMember, CouncilWeakness, MAX_POLICY_ITEMS, Policy, PolicyDraft, PolicyError, PolicyLog,
-    PolicyMlDsaLog, PolicyWitness, PolicyWord, Threshold,
-};
-pub use policy_text::{MAX_POLICY_BYTES, PolicyLineError, PolicyTextError};
+#[doc(inline)]
+pub use policy::Policy;
+pub use policy_text::{MAX_POLICY_BYTES, PolicyTextError};
 pub use proof::{ProofError, ProveError};
-pub use quorum::{council_faults, council_quorum};
 pub use receipt::{MAX_RECEIPT_BYTES, Receipt, ReceiptError};
-pub use redaction::{
-    Cause, Erasure, MAX_REASON_BYTES, Redaction, bundle_items, bundle_widths, first_redaction, is_reason,
-    item_hash, may_have_redactions, redacted_path, rewrite_bundle,
-};
+#[doc(inline)]
+pub use redaction::{Erasure, Redaction};
 pub use right_edge::{ResumeError, RightEdge};
 pub use saved_text::{EncodingError, check_utf16, decode_text, read_saved_text, restore_text};
 pub use search_term::SearchTerm;
@@ -129,26 +137,18 @@ pub use statement::{
     MAX_STATEMENT_NESTING, STATEMENT_PAYLOAD_TYPE, Statement, StatementError, Subject, validate_attestation,
 };
 pub use statement_outline::StatementOutline;
-pub use subject_cache::{ChangedPages, SubjectBatch, SubjectCache};
-pub use subject_map::{SubjectMap, SubjectNodes, SubjectNodesMut, SubjectRoot};
-pub use subject_node::SubjectNode;
-pub use subject_page::SubjectRegion;
-pub use subject_pages::{PagedSubjects, SubjectChanges, SubjectPages, first_entry_about};
+pub use subject_map::{SubjectMap, SubjectRoot};
 pub use subject_proof::{MAX_SUBJECT_PROOF_BYTES, SubjectEntries, SubjectProof, SubjectProofError};
-pub use subject_trie::{SubjectRow, SubjectRows, SubjectTop, SubjectTrie, TrieNode, prove_subject};
 pub use subtree::{Subtree, SubtreeError, SubtreeNodes};
 pub use tile::{ExpandedTile, Tile, TileDataError};
 pub use tile_coord::{TILE_WIDTH, TileCoord, TileError, TileKind};
 pub use tiled_nodes::{TiledNodes, TiledNodesError};
 pub use time::{TimeTooLarge, UnixMillis, UnixSeconds};
-pub use tombstone::{MAX_TOMBSTONES, Tombstone, is_erasable};
+pub use tombstone::Tombstone;
 pub use tree::{MissingNode, Tree};
 pub use verify::{
     Check, Failed, Verified, VerifiedLeaf, VerifiedSubject, verify_leaf, verify_receipt, verify_subject,
 };
 pub use verify::{verify_leaf_with, verify_receipt_with};
-pub use witness::{
-    CompareAndStore, Cosignatures, Cosigned, PendingCosignature, RecordError, Refusal, Stored, Witness,
-};
-pub use witness_answer::{WitnessAnswer, WitnessAnswerError};
-pub use witness_client::{Form, NotCosigned, WitnessClient, join_plain, member_urls, plain_checkpoint_path};
+#[doc(inline)]
+pub use witness::Witness;

@@ -10,10 +10,7 @@ use core::{fmt, ptr, str};
 
 use jurat_crypto::{KeyName, SignatureType, SigningKey, Vkey};
 
-pub use crate::{
-    Checkpoint, CheckpointError, Cosignature, NoteKey, NoteSignature, Origin, SignatureLineError,
-};
-use crate::{UnixSeconds, note_key::LineKey, text::ascii_control};
+use crate::{NoteSignature, SignatureLineError, UnixSeconds, note_key::LineKey, text::ascii_control};
 
 /// Maximum size of a note, in bytes: room for the longest text and a hundred of the longest lines in use
 /// (ML-DSA-44 under a name of 255 bytes, 3.5 KiB each).
@@ -42,6 +39,7 @@ pub struct Note {
 
 /// An error parsing or building a note.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum NoteError {
     /// The note is larger than [`MAX_NOTE_BYTES`].
     #[error("a note has at most {MAX_NOTE_BYTES} bytes, this one has {0}")]
@@ -74,6 +72,7 @@ pub enum NoteError {
 
 /// An error verifying a note against known keys.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum NoteVerifyError {
     /// A signature in the name of a known key does not verify, so the whole note is refused.
     #[error("the signature in the name of {0} does not verify")]
@@ -85,6 +84,7 @@ pub enum NoteVerifyError {
 
 /// A known key with a valid signature on a note.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub struct VerifiedSignature<'k> {
     /// The key.
     pub vkey: &'k Vkey,

@@ -1,19 +1,21 @@
 //! Trust policies (C2SP tlog-policy): the accepted logs and witnesses, and the required quorum.
+//!
+//! Most callers only [parse](Policy::parse) one. A [`PolicyDraft`] builds one from its parts.
 
 use alloc::{boxed::Box, string::String, vec::Vec};
 use core::fmt;
 
 use jurat_crypto::{KeyName, SignatureType, Vkey};
 
-pub use crate::{
-    Cosigner, Endorsement, EndorsementError, MAX_POLICY_BYTES, PolicyLineError, PolicyTextError,
-    council_faults, council_quorum,
-};
 use crate::{
     NoteKey, Origin,
     foreign_log::ForeignLog,
     log_key::LogKey,
     quorum::{Group, Member, QuorumRule},
+};
+pub use crate::{
+    policy_text::PolicyLineError,
+    quorum::{council_faults, council_quorum},
 };
 
 /// Maximum number of logs, of witnesses and of groups in a policy. C2SP asks for at least 32.
@@ -30,6 +32,7 @@ pub struct PolicyWord(Vec<u8>);
 
 /// A log that a policy accepts.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub struct PolicyLog {
     /// The log's key; its name is the log's origin.
     pub vkey: Vkey,
@@ -39,6 +42,7 @@ pub struct PolicyLog {
 
 /// A log that a policy accepts by its ML-DSA-44 key (type 0x06).
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub struct PolicyMlDsaLog {
     /// The log's key; its name is the log's origin.
     pub vkey: NoteKey,
@@ -48,6 +52,7 @@ pub struct PolicyMlDsaLog {
 
 /// A witness whose cosignatures a policy counts.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub struct PolicyWitness {
     /// The witness's name within the policy.
     pub name: PolicyWord,
@@ -111,6 +116,7 @@ pub struct CouncilMember {
 
 /// An error building a policy.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum PolicyError {
     /// A name or URL is empty.
     #[error("a name or URL can't be empty")]
@@ -167,6 +173,7 @@ pub enum PolicyError {
 
 /// A weakness of a policy: a minority of a council's members could pass off a fork as valid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum CouncilWeakness {
     /// The smallest quorum is too small.
     #[error(
@@ -418,8 +425,9 @@ impl Policy {
         &self.ml_dsa_logs
     }
 
-    /// Origins of the [`logs`](Self::logs) and [`ml_dsa_logs`](Self::ml_dsa_logs), repeated for each key.
-    pub fn origins(&self) -> impl Iterator<Item = &KeyName> {
+    /// Origins of the logs that a council may keep, repeated for each key: those of [`logs`](Self::logs) and
+    /// [`ml_dsa_logs`](Self::ml_dsa_logs).
+    pub fn native_origins(&self) -> impl Iterator<Item = &KeyName> {
         let ml_dsa = self.ml_dsa_logs.iter().map(|log| log.vkey.name());
         self.logs.iter().map(|log| log.vkey.name()).chain(ml_dsa)
     }
@@ -451,7 +459,7 @@ impl Policy {
     #[must_use]
     pub fn council_weakness(&self) -> Option<CouncilWeakness> {
         let (fewest, overlap) = (self.rule.fewest(), self.rule.overlap());
-        self.origins().find_map(|origin| {
+        self.native_origins().find_map(|origin| {
             let members = self.log_members(origin.as_str());
             let (needed, faults) = (council_quorum(members), council_faults(members));
             if members == 1 {

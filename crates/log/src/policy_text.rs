@@ -20,8 +20,11 @@ use core::str::{self, FromStr};
 use jurat_crypto::VkeyError;
 
 use crate::{
-    EncodingError, NoteKey, Origin, Policy, PolicyDraft, PolicyError, PolicyWord, Threshold, check_utf16,
-    log_key::LogKey, policy::NONE, quorum::Member, text::parse_decimal,
+    EncodingError, NoteKey, Origin, Policy, check_utf16,
+    log_key::LogKey,
+    policy::{NONE, PolicyDraft, PolicyError, PolicyWord, Threshold},
+    quorum::Member,
+    text::parse_decimal,
 };
 
 /// Maximum size of a policy file, in bytes: several times the size of 256 logs, witnesses and groups with
@@ -37,6 +40,7 @@ const ORIGIN_FORM: PolicyLineError =
 
 /// An error parsing a policy file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum PolicyTextError {
     /// The text is larger than [`MAX_POLICY_BYTES`].
     #[error("a policy has at most {MAX_POLICY_BYTES} bytes, this one has {0}")]
@@ -62,6 +66,7 @@ pub enum PolicyTextError {
 
 /// An error in a line of a policy file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum PolicyLineError {
     /// The line has a control character other than tab and LF.
     #[error("the control character {0:#04x} is not allowed")]

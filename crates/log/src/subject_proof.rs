@@ -22,7 +22,8 @@ use data_encoding::HEXLOWER;
 use jurat_crypto::Digest;
 
 use crate::{
-    LeafIndex, MAX_NOTE_BYTES, Note, SubjectMap, SubjectNodes, SubjectRoot,
+    LeafIndex, MAX_NOTE_BYTES, Note, SubjectMap, SubjectRoot,
+    subject::SubjectNodes,
     subject_map::Search,
     subject_node::{EMPTY_CHAIN, Leaf, Node, bit_of, chain_of, prefix_of, subject_key},
     text::{parse_decimal, parse_hash, write_hash},
@@ -64,6 +65,7 @@ pub struct SubjectEntries {
 
 /// An error parsing or verifying a subject proof.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum SubjectProofError {
     /// The proof is larger than [`MAX_SUBJECT_PROOF_BYTES`].
     #[error("a subject proof has at most {MAX_SUBJECT_PROOF_BYTES} bytes, this one has more")]
@@ -108,14 +110,12 @@ impl SubjectEntries {
     }
 
     /// Returns the chain over some indices, which follow those of an `earlier` chain.
-    #[doc(hidden)]
     #[must_use]
     pub fn chain(earlier: Option<Digest>, indices: &[LeafIndex]) -> Digest {
         chain_of(earlier.unwrap_or(EMPTY_CHAIN), indices)
     }
 
     /// Returns true if `last` is the last of these entries, given the chain over the others.
-    #[doc(hidden)]
     #[must_use]
     pub fn end_with(&self, earlier: Digest, last: LeafIndex) -> bool {
         chain_of(earlier, &[last]) == self.chain

@@ -21,13 +21,15 @@ use jurat_crypto::{MlDsaSigningKey, MlDsaVkey};
 
 #[cfg(feature = "ml-dsa")]
 use crate::MlDsaCosignature;
-pub use crate::{
-    AddCheckpoint, AddCheckpointError, ForkEvidence, ForkEvidenceError, ForkSigners, WitnessAnswer,
-    WitnessAnswerError,
-};
 use crate::{
     Checkpoint, CheckpointError, Cosignature, EMPTY_ROOT, Note, NoteError, NoteSignature, NoteVerifyError,
     Origin, ProofError, TreeSize, UnixSeconds, log_key::LogKey, note_key::LineKey as _,
+};
+pub use crate::{
+    add_checkpoint::{AddCheckpoint, AddCheckpointError, MAX_ADD_CHECKPOINT_BYTES},
+    plain::{is_inside, plain_cosignatures, plain_text},
+    witness_answer::{WitnessAnswer, WitnessAnswerError},
+    witness_client::{Form, NotCosigned, WitnessClient, join_plain, member_urls, plain_checkpoint_path},
 };
 
 /// A witness's name and keys.
@@ -89,6 +91,7 @@ pub struct Cosignatures {
 
 /// Reasons for which a witness refuses to cosign.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum Refusal {
     /// The witness does not know this log.
     #[error("this witness does not follow the log {0}")]
@@ -133,6 +136,7 @@ pub enum Refusal {
 
 /// An error reading a stored record of this witness.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum RecordError {
     /// The record is not a note.
     #[error("the witness's record: {0}")]
@@ -202,35 +206,23 @@ impl Witness {
     }
 
     /// Decides on a request with the checks of C2SP tlog-witness, in their order. `log_keys` are the keys
-    /// that the witness trusts for the request's origin; without any, the log is unknown. `last` is the log's
+    /// that the witness trusts for the request's origin, each a [`Vkey`] or a [`LogKey`]; without any, the log is unknown. `last` is the log's
     /// record, if it has one.
-    pub fn decide<'k>(
+    pub fn decide<'k, K: Clone + Into<LogKey> + 'k>(
         &self,
         request: &AddCheckpoint,
-        log_keys: impl IntoIterator<Item = &'k Vkey, IntoIter: Clone>,
+        log_keys: impl IntoIterator<Item = &'k K>,
         last: Option<&Cosigned>,
         now: UnixSeconds,
     ) -> Result<PendingCosignature, Refusal> {
-        let log_keys: Vec<LogKey> = log_keys.into_iter().cloned().map(LogKey::from).collect();
-        self.decide_by(request, &log_keys, last, now)
-    }
-
-    /// Like [`decide`](Self::decide), for log keys of any type.
-    #[doc(hidden)]
-    pub fn decide_by(
-        &self,
-        request: &AddCheckpoint,
-        log_keys: &[LogKey],
-        last: Option<&Cosigned>,
-        now: UnixSeconds,
-    ) -> Result<PendingCosignature, Refusal> {
+        let log_keys: Vec<LogKey> = log_keys.into_iter().cloned().map(Into::into).collect();
         let (old, proof, checkpoint) = (request.old(), request.proof(), request.checkpoint());
         let (origin, size) = (checkpoint.origin(), checkpoint.size());
         if log_keys.is_empty() {
             return Err(Refusal::UnknownOrigin(origin.clone()));
         }
         let untrusted = |reason| Refusal::Untrusted { origin: origin.clone(), reason };
-        LogKey::verify(request.note(), log_keys).map_err(untrusted)?;
+        LogKey::verify(request.note(), &log_keys).map_err(untrusted)?;
         if old > size {
             return Err(Refusal::OldBeyondSize { old, size });
         }

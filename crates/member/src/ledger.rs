@@ -3,9 +3,9 @@
 use jurat_crypto::Digest;
 use jurat_log::{
     InclusionProof, LeafIndex, Redaction, SearchTerm, SubjectRoot, Tombstone, TreeSize, UnixMillis,
-    is_erasable,
+    redaction::is_erasable,
 };
-use jurat_trust::{KeyBytes, Notice};
+use jurat_trust::{KeyBytes, RevocationNotice};
 
 use super::CheckedEntry;
 use jurat_codec::EntryBytes;

@@ -52,6 +52,7 @@ pub type PostingName = [u8; NAME_BYTES];
 
 /// An error reading or writing bulletins.
 #[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum BulletinStoreError {
     /// The disk failed.
     #[error(transparent)]
@@ -130,9 +131,7 @@ impl BulletinStore {
         let stored = integrity::peek(&data.join(FILE), |database| {
             let transaction = database.begin_read()?;
             transaction.open_table(MAIL)?;
-            // Files of data format 1 may lack this table.
-            let Ok(table) = transaction.open_table(CHANGES) else { return Ok(0) };
-            Ok(table.get(0)?.map_or(0, |count| count.value()))
+            crate::old_formats::mail_changes(&transaction, CHANGES)
         });
         marked == !complement && stored.is_some_and(|stored| stored < marked)
     }

@@ -24,7 +24,7 @@ pub const MAX_RECORD_BYTES: usize = 16 << 20;
 pub const MAX_UNSYNCED_BYTES: usize = 64 << 20;
 
 /// Maximum size of a segment, in bytes. The journal must be rotated before it grows beyond this.
-pub const MAX_SEGMENT_BYTES: u64 = 1 << 30;
+const MAX_SEGMENT_BYTES: u64 = 1 << 30;
 
 const FOLDER: &str = "journal";
 
@@ -134,6 +134,7 @@ impl FoundJournal {
 /// The end of a journal that was being written when the power failed. It was never acknowledged, and has been
 /// removed.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub struct TornTail {
     /// Path of the segment.
     pub path: PathBuf,
@@ -321,7 +322,6 @@ impl Journal {
     }
 
     /// Like [`rotate`](Self::rotate), for records that are encoded one at a time.
-    #[doc(hidden)]
     pub fn rotate_lazily(
         &mut self,
         records: impl IntoIterator<Item: AsRef<[u8]>>,
@@ -456,6 +456,7 @@ fn parse_name(name: &str) -> Option<u64> {
 
 /// An error opening or writing the journal.
 #[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum JournalError {
     /// The disk failed and the journal has stopped. Records appended since the last sync may or may not be
     /// found when it is opened again.

@@ -1,6 +1,20 @@
 //! The journal, log and index that a Jurat node keeps on disk.
 //!
 #![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
+//!
+//! # Items by task
+//!
+//! | to | use |
+//! |---|---|
+//! | open a data directory | [`DataDir`], [`StdFs`] |
+//! | keep a write-ahead log | [`Journal`] |
+//! | append to a log, and flush it | [`LogStore`], [`Batch`], [`LogEntry`], [`FlushPlan`] |
+//! | read entries, tiles and proofs | [`LogReader`] |
+//! | find and repair damage | [`fsck()`], [`scrub()`], [`repair`] |
+//! | keep copies of other logs | [`MirrorDir`], [`MirrorWriter`] |
+//! | keep a witness's keys and checkpoints | [`WitnessDir`] |
+//! | keep bulletins, addresses and evidence | [`BulletinStore`], [`AddressFile`], [`EvidenceDir`] |
+//! | test with crashes and faults | [`MemFs`], [`Fault`], [`Survivors`], [`Vfs`], [`ScratchFs`] |
 
 mod address_file;
 mod bulletin_store;
@@ -13,6 +27,7 @@ mod integrity;
 mod journal;
 mod log_store;
 mod mirror_dir;
+mod old_formats;
 mod partial_bundles;
 mod vfs;
 mod witness_dir;
@@ -26,8 +41,7 @@ pub use evidence_dir::EvidenceDir;
 pub use evidence_files::Kept;
 pub use integrity::{catch_damage, is_catching_damage};
 pub use journal::{
-    FoundJournal, Journal, JournalError, MAX_RECORD_BYTES, MAX_SEGMENT_BYTES, MAX_UNSYNCED_BYTES, Position,
-    Recovered, TornTail,
+    FoundJournal, Journal, JournalError, MAX_RECORD_BYTES, MAX_UNSYNCED_BYTES, Position, Recovered, TornTail,
 };
 pub use log_store::{
     Batch, BatchOrigin, Damage, Finding, FlushPlan, FsckReport, LogEntry, LogError, LogHead, LogReader,
@@ -35,9 +49,9 @@ pub use log_store::{
     MAX_SEQUENCE_RECORD_BYTES, MAX_SNAPSHOT_BYTES, MAX_STATE_BYTES, MAX_UNFLUSHED_BYTES, REPAIR_ADVICE,
     RepairReport, SequenceRecord, fsck, repair, scrub,
 };
-pub use mirror_dir::{MAX_SOURCE_BYTES, MAX_SOURCES, MirrorDir, MirrorDirError, MirrorWriter, MirroredLog};
-pub use vfs::patient_fs::Patience;
+pub use mirror_dir::{MAX_SOURCES, MirrorDir, MirrorDirError, MirrorWriter, MirroredLog};
+pub use vfs::patient_fs::WriteMonitor;
 #[cfg(feature = "mem-fs")]
 pub use vfs::{Fault, MemFs, Operation, Step, Survivors};
 pub use vfs::{Lock, ScratchFs, StdFs, Vfs, VfsFile};
-pub use witness_dir::{FollowedLog, LogRecord, MAX_LOG_KEYS, WitnessDir, WitnessDirError};
+pub use witness_dir::{LogRecord, MAX_LOG_KEYS, WitnessDir, WitnessDirError};

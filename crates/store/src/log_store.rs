@@ -254,7 +254,7 @@ impl LogStore {
     #[must_use]
     pub fn conversion_notice(data: &Path) -> Option<String> {
         let path = data.join(index::FILE);
-        crate::integrity::peek(&path, index::is_older)?.then(|| {
+        crate::integrity::peek(&path, crate::old_formats::has_search_tables)?.then(|| {
             format!(
                 "converting {} to a new layout, which can't be undone. If an older version of jurat then reports the \
                  index as damaged or lost, run this version again",
@@ -293,14 +293,8 @@ impl LogStore {
         LogReader(Arc::clone(&self.shared))
     }
 
-    /// Lifts [`MAX_UNFLUSHED_BYTES`], for an owner that waits for flushes by itself and can't refuse a batch of any size.
-    #[doc(hidden)]
-    pub fn accept_any_batch(&mut self) {
-        self.limit_unflushed(usize::MAX);
-    }
-
-    /// Replaces [`MAX_UNFLUSHED_BYTES`] with another limit.
-    #[doc(hidden)]
+    /// Replaces [`MAX_UNFLUSHED_BYTES`] with another limit. An owner that waits for flushes by itself, and can't
+    /// refuse a batch of any size, gives `usize::MAX`.
     pub fn limit_unflushed(&mut self, bytes: usize) {
         self.shared.memory_mut().limit = bytes;
     }
@@ -355,7 +349,6 @@ impl LogStore {
 
     /// Like [`plan_flush`](Self::plan_flush), for a snapshot of any size that consists of numbered parts. Parts that
     /// are not given keep their content, and [`snapshot`](Self::snapshot) joins all in the order of their numbers.
-    #[doc(hidden)]
     pub fn plan_flush_in_parts(
         &mut self,
         state: Vec<u8>,
@@ -365,7 +358,6 @@ impl LogStore {
     }
 
     /// Returns true if a planned flush is not written yet. Until then, further plans ignore their arguments.
-    #[doc(hidden)]
     #[must_use]
     pub fn has_unwritten_plan(&self) -> bool {
         self.shared.memory().frozen.is_some()

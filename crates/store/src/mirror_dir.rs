@@ -29,7 +29,7 @@ use std::{
 use jurat_crypto::Digest;
 use jurat_log::{
     CheckpointError, MAX_ENTRY_BYTES, MAX_NOTE_BYTES, MAX_POLICY_BYTES, Note, NoteError, Origin, Policy,
-    PolicyTextError, TILE_WIDTH, TileCoord, TileKind, TreeSize, all_origins, redacted_path,
+    PolicyTextError, TILE_WIDTH, TileCoord, TileKind, TreeSize, redaction::redacted_path,
 };
 
 use crate::{
@@ -43,7 +43,7 @@ use crate::{
 /// Maximum number of sources for a log.
 pub const MAX_SOURCES: usize = 32;
 /// Maximum length of a source's URL or path, in bytes.
-pub const MAX_SOURCE_BYTES: usize = 2048;
+const MAX_SOURCE_BYTES: usize = 2048;
 /// Maximum size of a tile, in bytes: a bundle of 256 of the largest entries. Tiles of hashes are smaller.
 const MAX_TILE_BYTES: usize = TILE_WIDTH * (2 + MAX_ENTRY_BYTES);
 
@@ -63,6 +63,7 @@ const STAGING: &str = "staging";
 
 /// An error using a directory of mirrors.
 #[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum MirrorDirError {
     /// The disk failed.
     #[error(transparent)]
@@ -146,8 +147,8 @@ impl MirroredLog {
     /// Creates a mirrored log from a policy that lists exactly one log, and the sources from which to read
     /// it.
     pub fn new(policy: Policy, sources: Vec<String>) -> Result<Self, MirrorDirError> {
-        let name = all_origins(&policy).next().ok_or(MirrorDirError::NoLog)?;
-        if let Some(other) = all_origins(&policy).find(|other| *other != name) {
+        let name = policy.origins().next().ok_or(MirrorDirError::NoLog)?;
+        if let Some(other) = policy.origins().find(|other| *other != name) {
             return Err(MirrorDirError::SeveralLogs { first: name.into(), other: other.into() });
         }
         let origin =
@@ -333,8 +334,7 @@ impl MirrorDir {
         self.served(origin, &coord.path(), MAX_TILE_BYTES)
     }
 
-    /// Opens a bundle, with or without stand-ins, if its file has more than `above` bytes.
-    #[doc(hidden)]
+    /// Opens a bundle, with or without placeholders, if its file has more than `above` bytes.
     pub fn large_bundle(
         &self,
         origin: &Digest,
@@ -342,7 +342,8 @@ impl MirrorDir {
         above: usize,
     ) -> Result<Option<BundleFile>, DiskError> {
         let log = self.root.join(origin.to_string());
-        for (name, is_redacted) in [(coord.path(), false), (jurat_log::redacted_path(coord), true)] {
+        for (name, is_redacted) in [(coord.path(), false), (jurat_log::redaction::redacted_path(coord), true)]
+        {
             let path = log.join(name);
             let Some(bytes) = self.vfs.file_len(&path)? else { continue };
             let is_wanted = bytes > above as u64 && self.vfs.file_len(&log.join(POLICY))?.is_some();
@@ -439,7 +440,7 @@ impl MirrorWriter {
     }
 
     /// Stores a file that never changes, in the same way as [`put`](Self::put) stores tiles.
-    pub fn put_file(&mut self, name: &str, bytes: &[u8]) -> Result<(), DiskError> {
+    pub(crate) fn put_file(&mut self, name: &str, bytes: &[u8]) -> Result<(), DiskError> {
         let path = self.log.join(name);
         let above = path.ancestors().skip(1).take_while(|dir| dir.starts_with(&self.log));
         self.unsynced.extend(above.map(Path::to_owned));
@@ -476,7 +477,6 @@ impl MirrorWriter {
     }
 
     /// Deletes the partial tiles of size `old` that are full at the published size `new`.
-    #[doc(hidden)]
     pub fn remove_partials(&self, old: TreeSize, new: TreeSize) -> Result<(), DiskError> {
         let levels = (0..64).map(TileKind::Hashes).chain([TileKind::Entries]);
         let partial = levels.filter_map(|kind| TileCoord::partial(kind, old));

@@ -15,7 +15,7 @@ use alloc::{boxed::Box, vec::Vec};
 use jurat_crypto::{KeyName, VerifyingKey};
 
 use crate::{
-    ActionType, DecodeError, FederationId, KeyBytes, KeySet, PolicyChange, PolicyError, RegistryRules,
+    ActionType, DecodeError, FederationId, KeyBytes, KeySet, PolicyChange, PolicyError, RulesVersion,
     TextError,
     wire::{Read, Reader, Write},
 };
@@ -36,6 +36,7 @@ const RULES: &str = "registry.rules";
 
 /// An error reading or checking an action.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum ActionError {
     /// The payload is too long.
     #[error("the payload has {0} bytes, the limit is {MAX_PAYLOAD_BYTES}")]
@@ -71,10 +72,13 @@ pub enum ActionError {
     #[error("registry.rules: version {asked} can't follow version {current}")]
     OldRules {
         /// The requested version.
-        asked: RegistryRules,
+        asked: u8,
         /// The version in force.
-        current: RegistryRules,
+        current: RulesVersion,
     },
+    /// This binary doesn't know the requested version of the rules.
+    #[error("registry.rules: this node doesn't know version {0} of the rules; upgrade all members first")]
+    UnknownRules(u8),
     /// The federation does not exist.
     #[error("{action}: there is no federation {federation}")]
     Unknown {
@@ -96,7 +100,7 @@ pub enum ActionError {
     #[error("council.add: link key {0} belongs or belonged to another federation's node")]
     LinkTaken(KeyBytes),
     /// The federation was added to the council too often.
-    #[error("council.add: federation {0} was added to the council {max} times already, which is the maximum", max = crate::MAX_SEATS)]
+    #[error("council.add: federation {0} was added to the council {max} times already, which is the maximum", max = crate::council::MAX_SEATS)]
     TooManySeats(FederationId),
     /// The council would have a size with which it can't order entries safely.
     #[error("a council of {0} members can't order entries safely; it needs 4 to 100")]
@@ -133,6 +137,19 @@ pub struct Recovery {
 }
 
 /// The effect of an approved proposal, besides being on record.
+///
+/// Under the latest rules, the council votes on it. One member proposes it, which counts as its approval, and the others
+/// approve until they are a quorum. Each signs with its federation's admin keys, at first its link key.
+///
+/// ```
+/// use jurat_trust::{Act, Action, Description, Draft, FederationId, OrderedTime, ProposalId, TeamId};
+///
+/// let action = Action::Suspend(FederationId::new("fed:lab")?);
+/// let (why, deadline) = (Description::new("Its keys have leaked")?, OrderedTime(1_800_000_000_000));
+/// let propose = Act::Propose(Draft::new(TeamId::none(), vec![], action.action_type()?, why, action.payload(), deadline)?);
+/// let approve = |proposal: ProposalId| Act::Approve { proposal, teams: vec![TeamId::none()] };
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Action {
     /// Adds a federation's node to the council.
@@ -147,11 +164,9 @@ pub enum Action {
     SetPolicy(PolicyChange),
     /// Replaces the admin keys of a federation that lost them, or had them stolen.
     Recover(Box<Recovery>),
-    /// Makes the registry judge by newer rules.
-    AdoptRules(RegistryRules),
-    /// Adopts a version of the rules after the third. Members whose program doesn't know it record the
-    /// proposal like the others, and stop if it is approved: see [`Registry::later_rules`](crate::Registry::later_rules).
-    AdoptLaterRules(u8),
+    /// Makes the registry judge by the [version](RulesVersion::adoption) with this number. Members whose binary doesn't
+    /// know it record the proposal like the others, and [stop](crate::Registry::later_rules) if it is approved.
+    AdoptRules(u8),
 }
 
 impl Action {
@@ -175,8 +190,7 @@ impl Action {
             .map_err(|problem| ActionError::Payload { action: name, problem: problem.into() })
     }
 
-    /// Returns true for the types that were only recorded until
-    /// [`Draft::with_witness`](crate::Draft::with_witness) was introduced.
+    /// Returns true for the types that are only recorded in the first encoding of a draft.
     pub(crate) fn is_later(action: &ActionType) -> bool {
         [RECOVER, RULES].contains(&action.as_str())
     }
@@ -188,7 +202,7 @@ impl Action {
             Self::CouncilAdd(member) => Some(&member.federation),
             Self::CouncilRemove(subject) | Self::Suspend(subject) | Self::Reinstate(subject) => Some(subject),
             Self::Recover(recovery) => Some(&recovery.federation),
-            Self::SetPolicy(_) | Self::AdoptRules(_) | Self::AdoptLaterRules(_) => None,
+            Self::SetPolicy(_) | Self::AdoptRules(_) => None,
         }
     }
 
@@ -202,7 +216,7 @@ impl Action {
             Self::Reinstate(_) => REINSTATE,
             Self::SetPolicy(_) => POLICY_SET,
             Self::Recover(_) => RECOVER,
-            Self::AdoptRules(_) | Self::AdoptLaterRules(_) => RULES,
+            Self::AdoptRules(_) => RULES,
         }
     }
 
@@ -231,8 +245,7 @@ impl Action {
                 out.short(recovery.federation.as_str());
                 recovery.admin.layout(&mut out);
             }
-            Self::AdoptRules(rules) => out.u8(rules.number()),
-            Self::AdoptLaterRules(number) => out.u8(*number),
+            Self::AdoptRules(number) => out.u8(*number),
         }
         out
     }
@@ -243,11 +256,10 @@ fn read_recovery(reader: &mut Reader<'_>) -> Result<Recovery, DecodeError> {
 }
 
 fn read_rules(reader: &mut Reader<'_>) -> Result<Action, DecodeError> {
-    let number = reader.u8("version of the rules")?;
-    match RegistryRules::numbered(number) {
-        Some(rules) => Ok(Action::AdoptRules(rules)),
-        None if number > RegistryRules::Third.number() => Ok(Action::AdoptLaterRules(number)),
-        None => Err(DecodeError::Value { what: "version of the rules", value: number.into() }),
+    let what = "version of the rules";
+    match reader.u8(what)? {
+        0 => Err(DecodeError::Value { what, value: 0 }),
+        number => Ok(Action::AdoptRules(number)),
     }
 }
 
@@ -280,8 +292,8 @@ mod tests {
             Action::Suspend(federation.clone()),
             Action::Reinstate(federation.clone()),
             Action::Recover(Recovery { federation, admin: KeySet::new([link, vote], 2).unwrap() }.into()),
-            Action::AdoptRules(RegistryRules::Second),
-            Action::AdoptLaterRules(u8::MAX),
+            RulesVersion::SECOND.adoption(),
+            Action::AdoptRules(u8::MAX),
             Action::SetPolicy(PolicyChange::new([(Parameter::REFUSE, 0)]).unwrap()),
         ]
     }

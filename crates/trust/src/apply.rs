@@ -12,7 +12,7 @@ use crate::{
     keys::{Key, Role},
     operation::{Act, CheckedOperation, Draft, Operation},
     proposal::Proposal,
-    revocation::Notice,
+    revocation::RevocationNotice,
     table::Index,
     trust::{Pace, Trust},
     vote::Ballot,
@@ -22,7 +22,7 @@ use crate::{
 #[derive(Debug)]
 pub(crate) enum Step<'a> {
     Register(&'a Registration),
-    RevokeItself(Notice),
+    RevokeItself(RevocationNotice),
     RevokeChain {
         first: Index<Key>,
         last: Index<Key>,
@@ -103,6 +103,7 @@ pub(crate) struct Plan<'a> {
     pub(crate) step: Step<'a>,
 }
 
+/// # Applying operations
 impl Registry {
     /// Applies an operation at the time that was ordered with it. If the operation is refused, nothing has
     /// changed, not even the time.
@@ -198,8 +199,8 @@ impl Registry {
             }
             Act::AddAttestors { keys } => (authorise_newcomers(keys)?, self.plan_attestors(author, keys)?),
             Act::RotateKey(rotation) => (Vec::new(), self.plan_rotation(author, checked, at, rotation)?),
-            Act::RevokeKey { key, grace_until } => {
-                (authorise_admins()?, self.plan_revocation(author, at, key, *grace_until)?)
+            Act::RevokeKey { key, terms } => {
+                (authorise_admins()?, self.plan_revocation(author, at, key, *terms)?)
             }
             Act::EstablishTrust { target, relationship, witness_allowed, score } => {
                 let terms = (*relationship, *witness_allowed, *score);

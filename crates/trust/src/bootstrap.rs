@@ -49,6 +49,7 @@ pub struct NextLevel {
 
 /// Progress of one federation's trust in another.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[non_exhaustive]
 pub struct BootstrapStatus {
     /// The current score.
     pub score: Score,
@@ -70,6 +71,7 @@ pub struct BootstrapStatus {
     pub can_rise: bool,
 }
 
+/// # Caps on scores
 impl Registry {
     /// Returns the progress of the trust of `source` in `target`.
     pub fn bootstrap_status(

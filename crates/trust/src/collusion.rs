@@ -14,6 +14,7 @@ use core::cell::RefCell;
 
 use serde::Serialize;
 
+pub use self::forecast::Bar;
 use crate::{
     FederationId, OrderedTime, Parameter, ProposalId, ProposalStatus, Registry, Rejection, RulesVersion,
     Score, Status,
@@ -222,7 +223,7 @@ impl Windows {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 pub struct Figures {
     /// Number of proposals of either federation that affect the other. Under the [second
-    /// rules](crate::RegistryRules::Second), only proposals that affect nobody else count, and only as far as the
+    /// rules](crate::RulesVersion::SECOND), only proposals that affect nobody else count, and only as far as the
     /// other side did the same: five in one direction and two in the other count as four.
     pub mutual_proposals: u64,
     /// Number of proposals of both federations. The second rules leave out proposals for actions that the
@@ -341,6 +342,7 @@ pub enum Health {
 
 /// The collusion report of all federations.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[non_exhaustive]
 pub struct CollusionReport {
     /// Number of federations, without dissolved ones.
     pub federations: usize,
@@ -375,6 +377,7 @@ pub enum Risk {
     },
 }
 
+/// # Collusion
 impl Registry {
     pub(crate) fn window(&self, at: OrderedTime) -> Window {
         Window {

@@ -5,17 +5,17 @@ use alloc::{collections::BTreeSet, vec::Vec};
 use jurat_crypto::{Digest, VerifyingKey};
 
 use crate::{
-    Action, ActionError, DecodeError, Event, FederationId, KeyBytes, MAX_EVIDENCE, OrderedTime, Outcome,
-    ProposalId, Registry, RegistryRules, Rejection, RulesVersion, Status,
+    Action, ActionError, DecodeError, Event, FederationId, KeyBytes, OrderedTime, Outcome, ProposalId,
+    Registry, Rejection, RulesVersion, Status,
     apply::Step,
-    federation::Federation,
+    federation::{Federation, MAX_EVIDENCE},
     operation::CheckedOperation,
     table::Index,
     wire::{Read, Reader, Write},
 };
 
 /// Maximum number of times that a federation can join the council.
-pub const MAX_SEATS: usize = 64;
+pub(crate) const MAX_SEATS: usize = 64;
 
 /// One membership of a federation's node in the council.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -48,9 +48,9 @@ impl CouncilSeat {
 }
 
 /// Maximum number of members of a council.
-pub const MAX_COUNCIL: usize = 100;
+const MAX_COUNCIL: usize = 100;
 /// Minimum number of members of a council with more than one. A smaller council tolerates no fault.
-pub const MIN_COUNCIL: usize = 4;
+const MIN_COUNCIL: usize = 4;
 
 /// Returns the smallest number of members such that any two groups of this size share an honest one: ceil((n
 /// + f + 1) / 2) with f = floor((n - 1) / 3).
@@ -59,6 +59,7 @@ pub(crate) const fn quorum(members: usize) -> usize {
     (members + faulty + 1).div_ceil(2)
 }
 
+/// # The council
 impl Registry {
     /// Returns the federations whose nodes order the log, by id: the founders and those added later, without
     /// those that were removed.
@@ -136,20 +137,9 @@ impl Registry {
                 let taken = keys.find(|key| self.keys.is_listed(key));
                 taken.map_or(Ok(()), |key| Err(ActionError::KeyTaken(key)))
             }
-            Action::AdoptRules(asked) => self.check_adoption(name, asked.number()),
-            Action::AdoptLaterRules(number) => self.check_adoption(name, *number),
+            Action::AdoptRules(asked) if *asked > self.rules.number() => Ok(()),
+            Action::AdoptRules(asked) => Err(ActionError::OldRules { asked: *asked, current: self.rules }),
         }
-    }
-
-    fn check_adoption(&self, action: &'static str, number: u8) -> Result<(), ActionError> {
-        if number > self.rules.number() {
-            return Ok(());
-        }
-        if let Some(asked) = RegistryRules::numbered(number).filter(|_| !self.rules.are_fourth()) {
-            return Err(ActionError::OldRules { asked, current: self.rules.base() });
-        }
-        let problem = DecodeError::Value { what: "successor of the rules in force", value: number.into() };
-        Err(ActionError::Payload { action, problem: problem.into() })
     }
 
     /// Records that a proposal removed a federation's seat. A member that joined by signatures has no record yet.
@@ -191,8 +181,7 @@ impl Registry {
                     self.replace_admins(index, &recovery.admin);
                 }
             }
-            Action::AdoptRules(rules) => self.adopt((*rules).into()),
-            Action::AdoptLaterRules(number) => match RulesVersion::numbered(*number) {
+            Action::AdoptRules(number) => match RulesVersion::numbered(*number) {
                 Some(rules) => self.adopt(rules),
                 None => self.later_rules = Some(*number),
             },

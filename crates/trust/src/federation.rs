@@ -7,22 +7,24 @@ use jurat_crypto::Digest;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    CouncilSeat, DecodeError, Event, FederationId, KeyBytes, MAX_SEATS, NewTeam, OrderedTime, Registration,
-    Registry, Rejection, Score, SequenceDomain, Settings, TeamId, TeamView,
+    DecodeError, Event, FederationId, KeyBytes, NewTeam, OrderedTime, Registration, Registry, Rejection,
+    Score, SequenceDomain, Settings, TeamId,
     apply::Step,
     authority::require_sequence,
     collusion::Window,
+    council::MAX_SEATS,
     keys::Role,
     operation::{CheckedOperation, KeySet, MAX_TEAMS},
     table::{Index, Record},
     team::Team,
+    view::{CouncilSeat, TeamView},
     wire::{Read, Reader, Write},
 };
 
 /// Maximum number of federations in a network.
-pub const MAX_FEDERATIONS: u32 = 1 << 16;
+const MAX_FEDERATIONS: u32 = 1 << 16;
 /// Maximum number of pieces of evidence kept against a federation.
-pub const MAX_EVIDENCE: usize = 64;
+pub(crate) const MAX_EVIDENCE: usize = 64;
 
 /// Added to the encoded status of a federation that the council admitted.
 const ADMITTED: u8 = 0x80;
@@ -188,6 +190,7 @@ impl Activity {
 
 /// Details of a federation.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[non_exhaustive]
 pub struct FederationView {
     /// The federation's id.
     pub id: FederationId,
@@ -221,6 +224,7 @@ pub struct FederationView {
     pub evidence: Vec<Digest>,
 }
 
+/// # Federations
 impl Registry {
     pub(crate) fn find(&self, id: &FederationId) -> Result<Index<Federation>, Rejection> {
         self.indexes.federations.get(id).copied().ok_or_else(|| Rejection::UnknownFederation(id.clone()))

@@ -15,18 +15,13 @@ use crate::{
     table::Index,
 };
 
+/// # The standing of keys
 impl Registry {
     /// Returns the current standing of a key. Attestors' keys that no federation vouches for are
     /// [unknown](KeyStanding::Unknown), which is not held against them.
     #[must_use]
-    pub fn key_standing(&self, key: &VerifyingKey) -> KeyStanding {
-        self.standing_of(&KeyBytes::from(key))
-    }
-
-    /// Like [`key_standing`](Self::key_standing), for a key that is not parsed.
-    #[must_use]
-    pub fn standing_of(&self, key: &KeyBytes) -> KeyStanding {
-        self.keys.standing(key, self.now())
+    pub fn key_standing(&self, key: impl Into<KeyBytes>) -> KeyStanding {
+        self.keys.standing(&key.into(), self.now())
     }
 
     pub(crate) fn plan_key_change<'a>(
@@ -98,12 +93,14 @@ impl Registry {
         author: Index<Federation>,
         at: OrderedTime,
         key: &VerifyingKey,
-        grace_until: OrderedTime,
+        terms: RevocationTerms,
     ) -> Result<Step<'a>, Rejection> {
         let index = self.known_key(author, key)?;
-        if let Some(terms) = RevocationTerms::read(grace_until).filter(|_| self.rules.are_fourth()) {
+        if terms.grace_until().is_none() && self.rules.are_fourth() {
             return self.plan_revocation_on_terms(author, index, terms);
         }
+        // Earlier rules judge any terms by their encoding, as a time.
+        let grace_until = terms.pack();
         if let Some(Revocation { grace_until: known, .. }) = self.keys.table.at(index).revocation {
             let works = self.rules.are_third() && at <= known;
             let sooner = works.then(|| self.end_of_grace(at, grace_until)).transpose()?;
@@ -300,6 +297,7 @@ pub(crate) const fn just_before(at: OrderedTime) -> OrderedTime {
 
 /// A replaced or revoked key.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub struct RetiredKey {
     /// The key.
     pub key: KeyBytes,
@@ -311,6 +309,7 @@ pub struct RetiredKey {
     pub successor: Option<KeyBytes>,
 }
 
+/// # Retired keys
 impl Registry {
     /// Returns the replaced and revoked keys of a federation's admins and teams, the most recently added
     /// first.

@@ -1,6 +1,22 @@
 //! The registry of a Jurat network: a deterministic state machine over the ordered log.
 //!
 #![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
+//!
+//! # Items by task
+//!
+//! | to | use |
+//! |---|---|
+//! | found a registry, and apply operations | [`Registry`], [`RulesVersion`], [`Event`], [`Rejection`] |
+//! | sign an operation | [`Act`], [`Operation`], [`SignedOperation`], [`SequenceDomain`] |
+//! | register a federation | [`Registration`], [`KeySet`], [`NewTeam`], [`Settings`] |
+//! | enrol, rotate and revoke keys | [`Act::AddAttestors`], [`EnrolmentRequest`], [`Rotation`], [`RevocationTerms`], [`Operation::self_revocation`] |
+//! | look a key up | [`Registry::key_report`], [`Registry::key_standing`] |
+//! | trust another federation | [`Act::EstablishTrust`], [`Relationship`], [`Score`] |
+//! | propose a deal, and approve it | [`Draft`], [`Act::Approve`], [`Act::Witness`], [`ProposalStatus`] |
+//! | have the council vote | [`Action`], [`Admission`], [`WriterSetting`], [`PolicyChange`], [`Registry::tally`] |
+//! | query the state | [`Registry::federation`], [`Registry::proposal`], [`Registry::trust`], [`view`], [`collusion`] |
+//! | store the state, or prove a decision | [`Registry::snapshot`], [`Registry::restore`], [`ActionProof`] |
+//! | implement a node | [`quota`], [`standing`], [`Roster`] |
 #![cfg_attr(not(test), no_std)]
 
 extern crate alloc;
@@ -10,10 +26,9 @@ mod admission;
 mod apply;
 mod authority;
 mod bootstrap;
-mod collusion;
+pub mod collusion;
 mod council;
 mod decision;
-mod deprecated;
 mod drawing;
 mod enrolment;
 mod erasure;
@@ -28,12 +43,12 @@ mod keys;
 mod membership;
 mod motion;
 mod operation;
-mod payers;
 mod policy;
 mod precaution;
 mod proof;
 mod proposal;
 mod proposal_body;
+pub mod quota;
 mod reclaim;
 mod registry;
 mod rejection;
@@ -44,13 +59,14 @@ mod rules;
 mod score;
 mod sequence;
 mod snapshot;
-mod standing;
+pub mod standing;
 mod table;
 mod team;
 mod text;
 mod time;
 mod trust;
 mod unlisted;
+pub mod view;
 mod vote;
 mod wire;
 mod witness;
@@ -58,17 +74,12 @@ mod writers;
 
 pub use action::{Action, ActionError, MAX_PAYLOAD_BYTES, NewMember, Recovery};
 pub use admission::Admission;
-pub use bootstrap::{BootstrapStatus, Caps, NextLevel};
-pub use collusion::{CollusionReport, Figures, Health, Reciprocity, Risk, forecast::Bar};
-pub use council::{CouncilSeat, MAX_COUNCIL, MAX_SEATS, MIN_COUNCIL};
 pub use enrolment::EnrolmentRequest;
 pub use erasure::ERASE;
 pub use event::Event;
-pub use federation::{FederationView, MAX_EVIDENCE, MAX_FEDERATIONS, Status};
-pub use graph::{GraphFederation, GraphTrust, TrustGraph};
-pub use key_changes::RetiredKey;
+pub use federation::Status;
 pub use key_report::{KeyReport, KeyRole, Voucher};
-pub use keys::{KeyBytes, KeyStanding, MAX_ATTESTORS, MAX_GRACE_DAYS, Revocation};
+pub use keys::{KeyBytes, KeyStanding, MAX_GRACE_DAYS, Revocation};
 pub use membership::Roster;
 pub use motion::Motion;
 pub use operation::{
@@ -76,34 +87,23 @@ pub use operation::{
     MAX_AFFECTED, MAX_KEYS, MAX_OPERATION_BYTES, MAX_SIGNATURES, MAX_TEAMS, NewTeam, OPERATION, Operation,
     OperationSignature, Registration, Rotation, Settings, SignedOperation, WitnessRule,
 };
-pub use payers::{Payer, Payers};
-pub use policy::{LEVELS, MAX_WINDOW_DAYS, Parameter, Policy, PolicyChange, PolicyError};
+pub use policy::{LEVELS, Parameter, Policy, PolicyChange, PolicyError};
 pub use proof::{ActionProof, ActionProofError};
-pub use proposal::{
-    ApprovalView, MAX_WITNESSES, Outcome, ProposalId, ProposalStatus, ProposalView, Proposals, RejectionView,
-    WitnessView,
-};
+pub use proposal::{Outcome, ProposalId, ProposalStatus, Proposals};
 pub use reclaim::RECLAIM_VOTES;
-pub use registry::{Registry, Size};
+pub use registry::Registry;
 pub use rejection::Rejection;
 pub use resolution::BULLETIN_PRICE;
-pub use revocation::Notice;
+pub use revocation::RevocationNotice;
 pub use revocation::{RevocationTerms, Revoker};
-pub use rules::{RegistryRules, RulesVersion};
+pub use rules::RulesVersion;
 pub use score::{Score, ScoreError};
 pub use sequence::{MAX_SEQUENCE_STEP, SequenceDomain};
 pub use snapshot::Revision;
 pub use snapshot::SnapshotError;
-pub use standing::{KeyRecord, Occasion, Standing, Term, Topic};
-pub use team::TeamView;
-pub use text::{
-    ActionType, Description, FederationId, MAX_ACTION_TYPE_BYTES, MAX_DESCRIPTION_BYTES, MAX_ID_BYTES,
-    MAX_NAME_BYTES, Name, TeamId, TextError,
-};
+pub use text::{ActionType, Description, FederationId, MAX_NAME_BYTES, Name, TeamId, TextError};
 pub use time::{MILLIS_PER_DAY, OrderedTime};
-pub use trust::{Relationship, TrustView};
+pub use trust::Relationship;
 pub use unlisted::revocation_mark;
-pub use vote::{Stance, Tally, Voter};
 pub use wire::DecodeError;
-pub use witness::{EligibleWitness, Requirements};
 pub use writers::{WriterMode, WriterPolicy, WriterSetting, envelope_mark, stamp_preimage};

@@ -12,7 +12,7 @@ pub use signed::{CheckedOperation, Checks, MAX_SIGNATURES, OPERATION, OperationS
 
 use crate::{
     Action, ActionError, ActionType, DecodeError, Description, FederationId, MAX_PAYLOAD_BYTES, Name,
-    OrderedTime, ProposalId, Relationship, Score, SequenceDomain, TeamId,
+    OrderedTime, ProposalId, Relationship, RevocationTerms, Score, SequenceDomain, TeamId,
 };
 
 /// Maximum number of keys of an admin group or team at a time.
@@ -70,12 +70,12 @@ pub enum Act {
     },
     /// Replaces a key, whatever its role. Signed by the old key and the new one, and by nobody else.
     RotateKey(Box<Rotation>),
-    /// Revokes a key.
+    /// Takes one of the federation's keys out of use. A key can also [revoke itself](Operation::self_revocation).
     RevokeKey {
         /// The key.
         key: VerifyingKey,
-        /// Last moment at which the key's signatures count, or [terms](crate::RevocationTerms).
-        grace_until: OrderedTime,
+        /// When the key stops working, and whether it was stolen.
+        terms: RevocationTerms,
     },
     /// Establishes trust in another federation, or changes the relationship.
     EstablishTrust {
@@ -321,6 +321,7 @@ pub struct Draft {
     payload: Vec<u8>,
     /// Last moment at which the proposal can be decided.
     pub expires_at: OrderedTime,
+    /// `None` selects the first encoding, in which `federation.recover` and `registry.rules` are only recorded.
     witness: Option<WitnessRule>,
 }
 
@@ -359,12 +360,11 @@ impl Draft {
         if payload.len() > MAX_PAYLOAD_BYTES {
             return Err(ActionError::PayloadTooLong(payload.len()).into());
         }
-        Ok(Self { team, affected, action, description, payload, expires_at, witness: None })
+        let witness = Action::is_later(&action).then(WitnessRule::default);
+        Ok(Self { team, affected, action, description, payload, expires_at, witness })
     }
 
-    /// Sets the requirement of a witness. Only drafts that set it can use the actions introduced together
-    /// with it, `federation.recover` and `registry.rules`. In other drafts, these types are still only
-    /// recorded.
+    /// Sets the requirement of a witness.
     #[must_use]
     pub fn with_witness(self, witness: WitnessRule) -> Self {
         Self { witness: Some(witness), ..self }

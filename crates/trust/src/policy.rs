@@ -14,7 +14,7 @@ use crate::{
 pub const LEVELS: usize = 6;
 /// Maximum window for judging collusion, in days. The indexes forget older proposals and approvals, so no
 /// policy can ask for more.
-pub const MAX_WINDOW_DAYS: u32 = 90;
+pub(crate) const MAX_WINDOW_DAYS: u32 = 90;
 
 /// A parameter of the policy.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -161,6 +161,7 @@ impl fmt::Debug for Parameter {
 
 /// An error that makes a policy invalid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum PolicyError {
     /// A value is out of bounds.
     #[error("{parameter} can be {} to {}, not {value}", .parameter.range().0, .parameter.range().1)]

@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// Maximum number of witnesses of a proposal.
-pub const MAX_WITNESSES: usize = 64;
+pub(crate) const MAX_WITNESSES: usize = 64;
 
 /// Flag of an encoded proposal that needs a witness.
 const NEEDS_WITNESS: u8 = 1;
@@ -274,6 +274,7 @@ impl Record for Proposal {
 
 /// Details of an approval.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[non_exhaustive]
 pub struct ApprovalView {
     /// The approving federation.
     pub federation: FederationId,
@@ -285,6 +286,7 @@ pub struct ApprovalView {
 
 /// Details of a rejection.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[non_exhaustive]
 pub struct RejectionView {
     /// The rejecting federation.
     pub federation: FederationId,
@@ -294,6 +296,7 @@ pub struct RejectionView {
 
 /// Details of a witness's testimony.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[non_exhaustive]
 pub struct WitnessView {
     /// The witnessing federation.
     pub federation: FederationId,
@@ -305,6 +308,7 @@ pub struct WitnessView {
 
 /// Details of a proposal.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[non_exhaustive]
 pub struct ProposalView {
     /// The proposal's id.
     pub id: ProposalId,
@@ -350,6 +354,7 @@ pub enum Proposals<'a> {
     Awaiting(&'a FederationId),
 }
 
+/// # Proposals
 impl Registry {
     /// Returns the proposal with this id.
     #[must_use]
@@ -429,12 +434,5 @@ impl Registry {
                 })
                 .collect(),
         })
-    }
-
-    /// Returns the action that the approval of this proposal carries out.
-    #[must_use]
-    #[deprecated = "use `Registry::carried_out`, or `Draft::obeyed` for a proposal that is not approved"]
-    pub fn proposal_action(&self, id: &ProposalId) -> Option<Action> {
-        self.proposals.at(*self.indexes.proposals.get(id)?).obeyed()
     }
 }

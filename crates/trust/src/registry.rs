@@ -5,8 +5,7 @@ use alloc::vec::Vec;
 use jurat_crypto::{Digest, NetworkId, VerifyingKey};
 
 use crate::{
-    CouncilSeat, Event, FederationId, KeyBytes, Name, OrderedTime, Policy, Rejection, RulesVersion, Settings,
-    Status,
+    Event, FederationId, KeyBytes, Name, OrderedTime, Policy, Rejection, RulesVersion, Settings, Status,
     federation::{Activity, Federation},
     indexes::Indexes,
     keys::{Keys, Role},
@@ -14,10 +13,16 @@ use crate::{
     proposal::Proposal,
     table::{Index, Table},
     trust::Trust,
+    view::CouncilSeat,
     writers::Writers,
 };
 
 /// Everything that the network agrees on besides the log's entries.
+///
+/// [Found](Self::founded_with) one, and [`apply`](Self::apply) operations in the log's order. [`advance`](Self::advance)
+/// its time without one, and [`settle`](Self::settle) it for the digest that the council certifies. Then ask it about a
+/// [`federation`](Self::federation), a [key](Self::key_report), a [`proposal`](Self::proposal) or [`trust`](Self::trust).
+/// The sections marked "for a node" matter only to an implementation of a council's member.
 #[derive(Clone, Debug)]
 pub struct Registry {
     pub(crate) network: NetworkId,
@@ -58,6 +63,7 @@ impl PartialEq for Registry {
 
 impl Eq for Registry {}
 
+/// # Founding, time and digest
 impl Registry {
     /// Creates a registry without federations.
     pub(crate) fn empty(network: NetworkId, rules: RulesVersion, time: OrderedTime, policy: Policy) -> Self {
@@ -196,14 +202,12 @@ impl Registry {
     }
 
     /// Returns the text with which the input of a digest begins.
-    #[doc(hidden)]
     #[must_use]
     pub fn label(rules: RulesVersion) -> alloc::string::String {
         alloc::format!("jurat/v{rules}/registry\n")
     }
 
     /// Returns the whole input of the digest, which proves the version of the rules.
-    #[doc(hidden)]
     #[must_use]
     pub fn digest_input(&self) -> Vec<u8> {
         [Self::label(self.rules).as_bytes(), self.network.0.as_bytes(), &self.committed()].concat()

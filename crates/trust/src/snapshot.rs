@@ -24,7 +24,7 @@ use crate::{
     growth::KEY_BYTES,
     keys::{Key, Role},
     proposal::Proposal,
-    revocation::Notice,
+    revocation::RevocationNotice,
     table::{Index, Record, Table},
     trust::Trust,
     wire::{Read, Reader, Write},
@@ -33,6 +33,7 @@ use crate::{
 
 /// An error restoring a registry from a snapshot. Nothing was restored.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum SnapshotError {
     /// The bytes can't be decoded as a snapshot.
     #[error("the snapshot can't be read: {0}")]
@@ -87,6 +88,7 @@ impl Parts<'_> {
     }
 }
 
+/// # Snapshots
 impl Registry {
     /// Encodes the whole state. Snapshots are as large as the state, so take one occasionally, not with every
     /// batch. After 1 024 revocations, those of keys without a federation are in the log alone, and not in a snapshot.
@@ -97,9 +99,8 @@ impl Registry {
         snapshot
     }
 
-    /// Returns true if a node stores the registry in parts, and without long payloads. Earlier programs can't read
-    /// that form, so a small registry under their rules stays whole, and its operator can return to them.
-    #[doc(hidden)]
+    /// Returns true if a node stores the registry in parts, and without long payloads. A small registry under
+    /// the first three rules is stored whole.
     #[must_use]
     pub const fn is_stored_in_parts(&self) -> bool {
         self.rules.are_fourth() || self.indexes.weight > MAX_WHOLE_BYTES
@@ -107,7 +108,6 @@ impl Registry {
 
     /// Passes on the parts of the snapshot that changed after a revision, and returns the present revision. Parts
     /// have numbers above 0. The latest part of each number, in the order of the numbers, makes the snapshot.
-    #[doc(hidden)]
     pub fn write_parts(&self, Revision(since): Revision, sink: &mut dyn FnMut(u64, &[u8])) -> Revision {
         let mut parts = Parts { sink, since, section: 0, buffer: Vec::new() };
         parts.write(1, |out| {
@@ -136,7 +136,7 @@ impl Registry {
             proposal.layout(out);
         });
         if self.rules.are_fourth() {
-            parts.table(&self.keys.notices, Notice::leaf);
+            parts.table(&self.keys.notices, RevocationNotice::leaf);
             parts.section += 1;
             parts.write(0, |out| out.bytes(&self.writers.encode()));
         }
@@ -160,7 +160,6 @@ impl Registry {
     }
 
     /// Like [`restore`](Self::restore), for a snapshot from the node's own disk, which may leave payloads to the log.
-    #[doc(hidden)]
     pub fn restore_own(bytes: &[u8], digest: &Digest) -> Result<Self, SnapshotError> {
         Self::read(bytes)?.with_digest(digest)
     }
@@ -204,7 +203,7 @@ impl Registry {
         }
         if rules.are_fourth() {
             for _ in 0..reader.u32("number of notices")? {
-                let notice = Notice::read(&mut reader)?;
+                let notice = RevocationNotice::read(&mut reader)?;
                 if registry.keys.notice(notice.key, notice.revoker).is_some() {
                     return Err(SnapshotError::Inconsistent("notices"));
                 }

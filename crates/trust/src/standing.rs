@@ -141,7 +141,7 @@ impl KeyRecord {
     }
 }
 
-#[doc(hidden)]
+/// # Records of standing, for a node
 impl Registry {
     /// Prepares for the operation at an index, so that [`changed_topics`](Self::changed_topics) returns only its changes.
     pub fn occasion(&mut self, index: u64) -> Occasion {
@@ -214,7 +214,9 @@ impl Registry {
         let (place, report) = (self.keys.find(key), self.key_report(key));
         let revocation = match place {
             Some(place) => self.keys.table.at(place).revocation,
-            None => self.keys.notice(*key, Revoker::Itself).map(crate::revocation::Notice::revocation),
+            None => {
+                self.keys.notice(*key, Revoker::Itself).map(crate::revocation::RevocationNotice::revocation)
+            }
         };
 
         let is_adoption = self.rules.are_fifth() && !occasion.were_fifth;

@@ -1,21 +1,23 @@
 //! Ids and texts. Their length is checked when they are created, so oversized ones get no further.
 
-use alloc::{string::String, sync::Arc};
+use alloc::{format, string::String, sync::Arc};
 use core::fmt;
 
+use jurat_crypto::Digest;
 use serde::{Deserialize, Serialize};
 
 /// Maximum length of a federation's or team's id in bytes.
-pub const MAX_ID_BYTES: usize = 128;
+const MAX_ID_BYTES: usize = 128;
 /// Maximum length of a name in bytes.
 pub const MAX_NAME_BYTES: usize = 128;
 /// Maximum length of a proposal's action type in bytes.
-pub const MAX_ACTION_TYPE_BYTES: usize = 64;
+const MAX_ACTION_TYPE_BYTES: usize = 64;
 /// Maximum length of a proposal's description in bytes.
-pub const MAX_DESCRIPTION_BYTES: usize = 4 * 1024;
+const MAX_DESCRIPTION_BYTES: usize = 4 * 1024;
 
 /// An error that makes a text invalid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum TextError {
     /// The text is empty.
     #[error("the {0} is empty")]
@@ -159,8 +161,15 @@ text!(
 pub(crate) const NO_ID: &str = "-";
 
 impl FederationId {
-    pub(crate) fn none() -> Self {
+    /// Returns `-`, which an operation has in place of an id if no federation makes it.
+    #[must_use]
+    pub fn none() -> Self {
         Self(NO_ID.into())
+    }
+
+    /// Returns the id by which a self-revocation names the digest of its vkey.
+    pub(crate) fn of_attestor(vkey: &Digest) -> Self {
+        Self(format!("{NO_ID}{vkey}").into())
     }
 }
 

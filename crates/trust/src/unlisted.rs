@@ -10,8 +10,8 @@ use alloc::vec::Vec;
 use jurat_crypto::Digest;
 
 use crate::{
-    CheckedOperation, KeyBytes, Operation, OrderedTime, Registry, Revoker, SnapshotError, revocation::Notice,
-    table::Record as _, wire::Reader,
+    CheckedOperation, KeyBytes, Operation, OrderedTime, Registry, Revoker, SnapshotError,
+    revocation::RevocationNotice, table::Record as _, wire::Reader,
 };
 
 /// Number of notices from which those of keys without a federation are unlisted.
@@ -25,26 +25,25 @@ pub fn revocation_mark(key: &KeyBytes) -> Digest {
     Digest::of_parts(&[b"revocation\n", &key.0])
 }
 
-impl Notice {
+impl RevocationNotice {
     /// Returns the notice of an operation that took effect at this time, if it is a key's revocation of itself.
     #[must_use]
     pub fn of(operation: &Operation, at: OrderedTime) -> Option<Self> {
         let (key, terms) = operation.as_self_revocation()?;
-        Some(Self { key: key.into(), revoker: Revoker::Itself, at, stolen_since: terms.stolen_since })
+        Some(Self { key: key.into(), revoker: Revoker::Itself, at, stolen_since: terms.stolen_since() })
     }
 }
 
 impl CheckedOperation {
     /// Returns the keys that signed the operation.
-    #[doc(hidden)]
     pub fn signers(&self) -> impl Iterator<Item = KeyBytes> {
         self.signers.iter().copied().map(KeyBytes)
     }
 }
 
+/// # Revocations that only the log records, for a node
 impl Registry {
     /// Returns true if the log may have a revocation of this key that the state lacks.
-    #[doc(hidden)]
     #[must_use]
     pub fn may_be_unlisted(&self, key: &KeyBytes) -> bool {
         self.has_full_list() && !self.keys.is_listed(key)
@@ -55,13 +54,11 @@ impl Registry {
     }
 
     /// Remembers an unlisted notice.
-    #[doc(hidden)]
-    pub fn recall(&mut self, notice: Notice) {
+    pub fn recall(&mut self, notice: RevocationNotice) {
         self.keys.unlisted.insert(notice.key, notice);
     }
 
     /// Encodes the unlisted notices that the registry remembers.
-    #[doc(hidden)]
     #[must_use]
     pub fn encode_unlisted(&self) -> Vec<u8> {
         let mut out = Vec::new();
@@ -72,16 +69,14 @@ impl Registry {
     }
 
     /// Remembers [encoded](Self::encode_unlisted) notices. No digest covers them, so they must be the caller's own.
-    #[doc(hidden)]
     pub fn recall_encoded(&mut self, encoded: &[u8]) -> Result<(), SnapshotError> {
         for notice in encoded.chunks(NOTICE_BYTES) {
-            self.recall(Notice::read(&mut Reader::new(notice))?);
+            self.recall(RevocationNotice::read(&mut Reader::new(notice))?);
         }
         Ok(())
     }
 
     /// Forgets all unlisted notices. The caller has to [recall](Self::recall) those of each later entry's signers.
-    #[doc(hidden)]
     pub fn forget_unlisted(&mut self) {
         self.keys.unlisted.clear();
     }

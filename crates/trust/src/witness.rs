@@ -14,6 +14,7 @@ use crate::{
 
 /// A federation that may witness.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[non_exhaustive]
 pub struct EligibleWitness {
     /// The federation.
     pub federation: FederationId,
@@ -21,6 +22,7 @@ pub struct EligibleWitness {
     pub score: Score,
 }
 
+/// # Witnesses
 impl Registry {
     /// Finds a proposal that this federation may witness now. A testimony stays valid even if the
     /// federation could no longer give it later.
@@ -155,6 +157,7 @@ impl Registry {
 
 /// Requirements of a proposal, met and unmet.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct Requirements {
     /// The affected federations, the proposer included.
     pub affected: Vec<FederationId>,

@@ -8,11 +8,12 @@ use std::{
 use data_encoding::BASE64;
 use jurat_crypto::{Digest, SigningKey};
 use jurat_log::{
-    Entry, Note, OpaqueOperation, Receipt, RefusedEntry, StandingEntry, TileCoord, TileKind, TreeSize,
-    split_bundle,
+    Entry, Note, OpaqueOperation, Receipt, RefusedEntry, TileCoord, TileKind, TreeSize, split_bundle,
 };
 use jurat_tests::{Answer, Attestor, Council, Federation, jurat, path, until, until_true};
-use jurat_trust::{Act, ActionType, Description, Draft, FederationId, OrderedTime, Relationship, Score};
+use jurat_trust::{
+    Act, ActionType, Description, Draft, FederationId, OrderedTime, Relationship, RevocationTerms, Score,
+};
 
 use super::{OPERATIONS, WAIT, operate, refused, taken};
 
@@ -28,7 +29,7 @@ fn entries(council: &Council, member: usize) -> Vec<Option<Entry>> {
     let entries = split_bundle(coord, &bundle.body).unwrap();
     entries
         .into_iter()
-        .map(|entry| StandingEntry::decode(entry).is_none().then(|| Entry::decode(entry).unwrap()))
+        .map(|entry| Some(Entry::decode(entry).unwrap()).filter(|entry| !matches!(entry, Entry::Standing(_))))
         .collect()
 }
 
@@ -246,7 +247,7 @@ fn an_attestation_by_a_revoked_key_is_refused() {
     };
     assert_eq!(key_of(&council.url(1))["standing"], "in-use");
     let revoke = |sequence, grace_until| {
-        let revoke = Act::RevokeKey { key: *ana.vkey().key(), grace_until };
+        let revoke = RevocationTerms::GraceUntil(grace_until).revoke(*ana.vkey().key());
         operate(council.http(0), &lab.asks(sequence, revoke))
     };
     refused(&revoke(2, OrderedTime(u64::MAX)), 422, "is longer than");

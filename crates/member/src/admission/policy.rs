@@ -2,9 +2,12 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use jurat_council::judge_by_key;
+use jurat_council::judge_attestation;
 use jurat_log::Entry;
-use jurat_trust::{Act, MILLIS_PER_DAY, OrderedTime, Payer, Payers, Registry, Rejection, SignedOperation};
+use jurat_trust::{
+    Act, MILLIS_PER_DAY, OrderedTime, Registry, Rejection, SignedOperation,
+    quota::{QuotaAccount, QuotaAccounts},
+};
 
 use super::{
     Charge, Denial, Envelope, QuotaScope, Records, Search, Terms, Writing, writing::MAX_LASTING_BYTES,
@@ -20,38 +23,38 @@ const RESERVE_WAIT: Duration = Duration::from_secs(10);
 pub struct AdmissionPolicy {
     pub(crate) terms: Arc<Terms>,
     /// The bytes of each payer's entries that were logged on the day of the terms.
-    pub(crate) used: BTreeMap<Payer, u64>,
+    pub(crate) used: BTreeMap<QuotaAccount, u64>,
     /// The bytes of records of standing that those entries have cost. Members of earlier releases don't count them, so
     /// they are never held against another member's entry.
-    pub(crate) records: BTreeMap<Payer, u64>,
+    pub(crate) records: BTreeMap<QuotaAccount, u64>,
     /// The bytes of each payer's entries in the pool.
-    pub(crate) waiting: BTreeMap<Payer, u64>,
+    pub(crate) waiting: BTreeMap<QuotaAccount, u64>,
     /// Time after midnight at which the allowances of an idle log are renewed, in milliseconds.
     pub(crate) renewal_delay: u64,
 }
 
 /// The verdict on an unchecked entry: its payer, if it needs one.
-pub type Screened = Result<Option<Payer>, Denial>;
+pub type Screened = Result<Option<QuotaAccount>, Denial>;
 
 impl AdmissionPolicy {
     /// The policy, and the known federations.
     #[must_use]
-    pub fn payers(&self) -> &Payers {
+    pub fn payers(&self) -> &QuotaAccounts {
         &self.terms.payers
     }
 
     /// Returns the bytes of a payer's entries that wait or were logged today, with their records. `wall` is the calendar,
     /// in milliseconds.
     #[must_use]
-    pub fn taken(&self, payer: Payer, wall: u64) -> u64 {
+    pub fn taken(&self, payer: QuotaAccount, wall: u64) -> u64 {
         self.taken_by_entries(payer, wall) + self.today(&self.records, payer, wall)
     }
 
-    fn taken_by_entries(&self, payer: Payer, wall: u64) -> u64 {
+    fn taken_by_entries(&self, payer: QuotaAccount, wall: u64) -> u64 {
         self.today(&self.used, payer, wall) + self.waiting.get(&payer).copied().unwrap_or(0)
     }
 
-    fn today(&self, counts: &BTreeMap<Payer, u64>, payer: Payer, wall: u64) -> u64 {
+    fn today(&self, counts: &BTreeMap<QuotaAccount, u64>, payer: QuotaAccount, wall: u64) -> u64 {
         let is_today = wall.saturating_sub(self.renewal_delay) < self.terms.end_of_day();
         counts.get(&payer).copied().filter(|_| is_today).unwrap_or(0)
     }
@@ -83,8 +86,8 @@ impl AdmissionPolicy {
         if taken + ahead + bytes > allowance { Err(self.spent(payer, wall)) } else { Ok(()) }
     }
 
-    pub(crate) fn spent(&self, payer: Payer, wall: u64) -> Denial {
-        if payer == Payer::Guests {
+    pub(crate) fn spent(&self, payer: QuotaAccount, wall: u64) -> Denial {
+        if payer == QuotaAccount::Guests {
             return Denial::Spent { payer, wait: RESERVE_WAIT };
         }
 
@@ -98,9 +101,9 @@ impl AdmissionPolicy {
     pub fn is_quick(&self, entry: &EntryBytes, registry: &Registry) -> bool {
         let payers = self.payers();
         let parses_strangers = (!payers.policy.free_text || entry.0.len() > MAX_LASTING_BYTES)
-            && payers.allowance(Payer::Strangers) > 0;
+            && payers.allowance(QuotaAccount::Strangers) > 0;
         Envelope::read(&entry.0).is_some_and(|envelope| match payers.of_key(registry, &envelope.key) {
-            Payer::Strangers => !parses_strangers,
+            QuotaAccount::Strangers => !parses_strangers,
             _ => envelope.is_plainly_named(),
         })
     }
@@ -134,7 +137,7 @@ impl AdmissionPolicy {
         } else if let Ok(Entry::RegistryOperation(opaque)) = Entry::decode(&entry.0)
             && let Ok(signed) = SignedOperation::decode(opaque.as_bytes())
         {
-            operation = signed.assume_verified(records.registry.network());
+            operation = signed.assume_checked_with_requests(records.registry.network());
             Writing::Operation(&operation)
         } else {
             // The later checks settle all other entries.
@@ -143,13 +146,13 @@ impl AdmissionPolicy {
 
         let charge = self.terms.charge(&writing, records);
         if let Err(denial) = self.terms.permit(&writing, charge) {
-            let is_as_stranger = charge.payer == Some(Payer::Strangers);
+            let is_as_stranger = charge.payer == Some(QuotaAccount::Strangers);
             let fault = is_as_stranger.then(|| fault_of(&writing, records.registry, wall)).flatten();
             return Err(fault.map_or(denial, |fault| Denial::Futile(fault.into())));
         }
 
         // Members don't hold each other to this limit, since an older one would wait in vain for its clients' entries.
-        if charge.payer == Some(Payer::Strangers)
+        if charge.payer == Some(QuotaAccount::Strangers)
             && !self.terms.is_open()
             && let excess @ 1.. = writing.lasting_excess()
         {
@@ -164,7 +167,7 @@ impl AdmissionPolicy {
 /// a signature, and waits for the answer as for any other refusal.
 fn fault_of(writing: &Writing<'_>, registry: &Registry, wall: u64) -> Option<OrderRefusal> {
     let checked = match writing {
-        Writing::Attestation(envelope) => return judge_by_key(registry, envelope.key, || Ok(())).err(),
+        Writing::Attestation(envelope) => return judge_attestation(registry, envelope.key, || Ok(())).err(),
         Writing::Operation(checked) => checked,
         Writing::Commitment | Writing::ByCouncil => return None,
     };

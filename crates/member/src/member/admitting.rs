@@ -13,7 +13,7 @@ use std::{
 
 use jurat_crypto::Digest;
 use jurat_pbft::{ReplicaId, RequestDigest, Sequence};
-use jurat_trust::{Payer, RulesVersion};
+use jurat_trust::{RulesVersion, quota::QuotaAccount};
 
 use super::{Core, intake::Origin, reserved_quota::ReservedQuota};
 use crate::{
@@ -142,7 +142,7 @@ impl<L: Ledger> Core<L> {
             self.take_reserve(self.replica.id(), entry, Purpose::Await).then_some(Charge::FREE).ok_or(denial)
         })?;
         // A commitment needs no margin, since its holders submit it until it is logged.
-        if charge.payer != Some(Payer::Commitments) {
+        if charge.payer != Some(QuotaAccount::Commitments) {
             self.meter.admission_policy.require_room(
                 charge,
                 0,
@@ -186,7 +186,7 @@ impl<L: Ledger> Core<L> {
 
     /// Returns true if a batch may name a logged entry again, as an honest one rarely does.
     pub(super) fn may_name_again(&self, request: &RequestDigest) -> bool {
-        !self.is_spent(&self.meter.admission_policy.terms, Payer::Repeats, Purpose::Vote)
+        !self.is_spent(&self.meter.admission_policy.terms, QuotaAccount::Repeats, Purpose::Vote)
             || self.replica.is_wanted_by_quorum(request)
     }
 
@@ -271,7 +271,7 @@ impl<L: Ledger> Core<L> {
         }
     }
 
-    fn is_spent(&self, terms: &Terms, payer: Payer, purpose: Purpose) -> bool {
+    fn is_spent(&self, terms: &Terms, payer: QuotaAccount, purpose: Purpose) -> bool {
         terms.spent.contains(&payer)
             && self.now.wall.0.saturating_sub(purpose.renewal_delay(&self.limits)) < terms.end_of_day()
     }

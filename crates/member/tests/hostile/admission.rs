@@ -251,7 +251,7 @@ fn a_revocation_beyond_the_registrys_list_takes_no_room_and_binds_a_primary() {
     net.cores.get_mut(&3).unwrap().ledger_mut().finds_revocations = false;
     let revocation = |net: &Net, seed: &[u8; 32], since| {
         let key = SigningKey::from_seed(seed);
-        let act = RevocationTerms::new(Some(OrderedTime(since)), false).revoke(key.verifying_key());
+        let act = RevocationTerms::at_once(Some(OrderedTime(since)), false).revoke(key.verifying_key());
         operation(net, "-", 0, act, &[key])
     };
     let junk: Vec<_> = (0..1024_u32)
@@ -281,7 +281,7 @@ fn a_revocation_beyond_the_registrys_list_takes_no_room_and_binds_a_primary() {
     let is_stored = [1, 3].map(|member| {
         let stored = net.cores[&member].state(None);
         let state = State::decode(&stored.state, stored.snapshot.as_deref()).unwrap();
-        jurat_council::judge_attestor(&state.registry, &key).is_err()
+        jurat_council::judge_attestation(&state.registry, &key, || Ok(())).is_err()
     });
     assert_eq!(is_stored, [false, true]);
 }
@@ -332,7 +332,13 @@ fn a_strangers_federation_revokes_a_key_after_a_member_has_spent_that_allowance(
         settings: Settings::new(Name::new("x").unwrap()).with_min_team_count(1).unwrap(),
     });
     let revoke = |net: &Net, sequence, key: usize| {
-        operation(net, "fed:x", sequence, RevocationTerms::default().revoke(public[key]), &keys[..1])
+        operation(
+            net,
+            "fed:x",
+            sequence,
+            RevocationTerms::at_once(None, false).revoke(public[key]),
+            &keys[..1],
+        )
     };
     // The only admin can't be revoked, so each of these is logged as refused.
     let futile =
@@ -363,7 +369,7 @@ fn a_strangers_federation_revokes_a_key_after_a_member_has_spent_that_allowance(
     net.run(3_000);
 
     assert!(
-        jurat_council::judge_attestor(net.cores[&1].registry(), &public[2]).is_err(),
+        jurat_council::judge_attestation(net.cores[&1].registry(), &public[2], || Ok(())).is_err(),
         "{}",
         net.describe()
     );

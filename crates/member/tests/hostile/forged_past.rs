@@ -3,7 +3,7 @@
 use jurat_codec::EntryBytes;
 use jurat_council::CouncilHistory;
 use jurat_crypto::{Digest, KeyUse, SigningKey};
-use jurat_log::{Cause, Erasure, LeafIndex, Redaction, Tombstone};
+use jurat_log::{Erasure, LeafIndex, Redaction, Tombstone, redaction::Cause};
 use jurat_member::{
     CheckedEntry, Core, DecidedBatch, Event, Frame, Keys, Ledger as _, Limits, MembershipState, Record,
     Sealed, Start, State,
@@ -595,7 +595,13 @@ fn a_rehearsal_remembers_that_an_unlisted_revocation_has_lost_its_date() {
     let network = world.core(0).genesis().network();
     let revocation = |number: u32, by: &str, since| {
         let key = SigningKey::from_seed(Digest::of(&number.to_be_bytes()).as_bytes());
-        operation_in(network, by, 0, RevocationTerms::new(since, false).revoke(key.verifying_key()), &[key])
+        operation_in(
+            network,
+            by,
+            0,
+            RevocationTerms::at_once(since, false).revoke(key.verifying_key()),
+            &[key],
+        )
     };
     let submit = |world: &mut World, entries| {
         world.step(0, Event::Submitted(entries));

@@ -1,14 +1,14 @@
 //! Short operations with many records of standing: their payer is charged, and a batch has only one.
 
-use jurat_council::{Genesis, standing_subject};
+use jurat_council::{Genesis, standing::standing_subject};
 use jurat_crypto::{Digest, KeyUse, SigningKey};
 use jurat_log::Entry;
 use jurat_member::{CheckedEntry, Core, Denial, Event, Keys, Ledger as _, Limits, Sealed, Start};
 use jurat_pbft::{BatchTime, Config, Now};
 use jurat_trust::{
     Act, Action, ActionType, Description, Draft, ERASE, FederationId, KeySet, KeyStanding, MILLIS_PER_DAY,
-    Name, NewTeam, Operation, OrderedTime, Payer, Registration, RevocationTerms, Rotation, RulesVersion,
-    Settings, TeamId, Topic, WriterMode, WriterPolicy,
+    Name, NewTeam, OrderedTime, Registration, RevocationTerms, Rotation, RulesVersion, Settings, TeamId,
+    WriterMode, WriterPolicy, quota::QuotaAccount, standing::Topic,
 };
 use proptest::{
     collection::vec,
@@ -34,7 +34,7 @@ fn key(number: u64) -> SigningKey {
 }
 
 fn theft_of(key: &SigningKey, since: u64) -> Act {
-    RevocationTerms::new(Some(OrderedTime(since)), true).revoke(key.verifying_key())
+    RevocationTerms::at_once(Some(OrderedTime(since)), true).revoke(key.verifying_key())
 }
 
 fn genesis(members: u8) -> Genesis {
@@ -106,7 +106,12 @@ impl Log {
     }
 
     fn charged(&self) -> u64 {
-        let payers = [Payer::Strangers, Payer::Guests, Payer::Admins(0), Payer::Federation(0)];
+        let payers = [
+            QuotaAccount::Strangers,
+            QuotaAccount::Guests,
+            QuotaAccount::Admins(0),
+            QuotaAccount::Federation(0),
+        ];
         payers.iter().map(|payer| self.core.admission_policy().taken(*payer, START + self.now)).sum()
     }
 
@@ -192,17 +197,16 @@ impl Log {
         self.by_admin(match kind {
             Kind::NewDate => theft_of(key, START + self.sequence),
             Kind::SameDate => theft_of(key, START),
-            Kind::SoonerGrace => Act::RevokeKey { key: key.verifying_key(), grace_until: sooner },
-            Kind::AtOnce => RevocationTerms::default().revoke(key.verifying_key()),
+            Kind::SoonerGrace => RevocationTerms::GraceUntil(sooner).revoke(key.verifying_key()),
+            Kind::AtOnce => RevocationTerms::at_once(None, false).revoke(key.verifying_key()),
         })
     }
 
     /// Revokes a key by its own signature, which is free once, and has one record.
     fn revoke_itself(&mut self, key: &SigningKey) {
-        let Operation { federation, sequence, act } =
-            Operation::self_revocation(key.verifying_key(), None).unwrap();
+        let act = RevocationTerms::at_once(None, false).revoke(key.verifying_key());
         let network = self.core.genesis().network();
-        let entry = operation_in(network, federation.as_str(), sequence, act, std::slice::from_ref(key));
+        let entry = operation_in(network, "-", 0, act, std::slice::from_ref(key));
         let most = entry.bytes().0.len() as u64 + RECORD_BYTES;
         assert!(self.execute(vec![entry]).logged <= most);
     }
@@ -290,7 +294,7 @@ proptest! {
                 Step::Revoke { attestor, key, kind, rounds, at_once } => {
                     let chain = attestor.get(&log.chains).clone();
                     for _ in 0..rounds {
-                        let is_spent = log.core.admission_policy().taken(Payer::Strangers, START + log.now) >= ALLOWANCE;
+                        let is_spent = log.core.admission_policy().taken(QuotaAccount::Strangers, START + log.now) >= ALLOWANCE;
                         let is_repeat = !chain.iter().any(|key| log.works(key));
                         let burst = (0..at_once).map(|_| log.revocation(key.get(&chain), kind)).collect();
                         let logged = log.revoke(burst).logged;
@@ -363,7 +367,9 @@ fn records_close_the_admission_policy_to_clients_but_not_to_other_members() {
         net.hand_in(&[0, 1, 2], part);
         net.run(30);
     }
-    assert!(net.cores[&1].admission_policy().taken(Payer::Strangers, START + net.now) > ALLOWANCE + 2_000);
+    assert!(
+        net.cores[&1].admission_policy().taken(QuotaAccount::Strangers, START + net.now) > ALLOWANCE + 2_000
+    );
 
     let [of_client, of_member] = [0, 1].map(|number| attestation(number, 10));
     net.submit(1, &of_client);

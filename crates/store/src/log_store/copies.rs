@@ -2,8 +2,8 @@
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    Checkpoint, Fetch, MAX_NOTE_BYTES, Note, TILE_WIDTH, TileCoord, TileKind, item_hash, leaf_hash,
-    split_bundle,
+    Checkpoint, Fetch, MAX_NOTE_BYTES, Note, TILE_WIDTH, TileCoord, TileKind, leaf_hash,
+    redaction::item_hash, split_bundle,
 };
 
 use super::files::{LogFiles, MAX_BUNDLE_BYTES, encode_bundle};
@@ -90,7 +90,7 @@ pub(super) fn narrow(coord: TileCoord, bytes: &[u8], width: usize) -> Option<Vec
 }
 
 /// Computes a tile of hashes from the files directly below it: as in a council's log, and as in another program's,
-/// whose entries may look like stand-ins.
+/// whose entries may look like placeholders.
 pub(super) fn recompute(files: &LogFiles, coord: TileCoord) -> impl Iterator<Item = Vec<u8>> {
     let readings: &[fn(&[u8]) -> Digest] =
         if coord.kind() == TileKind::Hashes(0) { &[item_hash, leaf_hash] } else { &[leaf_hash] };

@@ -11,8 +11,8 @@ use std::{
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    LeafIndex, SubjectProof, SubjectRoot, SubjectRow, SubjectRows, SubjectTop, TreeSize, TrieNode,
-    prove_subject,
+    LeafIndex, SubjectProof, SubjectRoot, TreeSize,
+    subject::{SubjectRow, SubjectRows, SubjectTop, TrieNode, prove_subject},
 };
 
 use super::{LogError, LogReader, shared::Shared};
@@ -46,10 +46,10 @@ impl KeptTops {
     }
 }
 
+/// # Proofs about subjects
 impl LogReader {
     /// Keeps the proofs at this size cheap while the log grows. Returns false after about the work of hashing `rows` rows,
     /// or once `is_wanted` returns false.
-    #[doc(hidden)]
     pub fn prepare_subject_proofs(
         &self,
         size: TreeSize,
@@ -83,7 +83,6 @@ impl LogReader {
 
     /// Like [`subject_proof`](Self::subject_proof), but returns `None` after about the work of hashing `rows` rows,
     /// or once `is_wanted` returns false.
-    #[doc(hidden)]
     pub fn subject_proof_within(
         &self,
         subject: &Digest,
@@ -104,7 +103,6 @@ impl LogReader {
     }
 
     /// Returns the root of the subject map at this size of the log, which must be the end of a batch.
-    #[doc(hidden)]
     pub fn subject_root_at(&self, size: TreeSize) -> Result<SubjectRoot, LogError> {
         self.check_size(size)?;
         // The next leaf must begin a new batch, unless there is no next leaf.

@@ -2,7 +2,8 @@
 //! values may ever change; a new version adds one.
 
 use jurat_trust::{
-    Act, Action, KeyGroup, KeySet, OrderedTime, ProposalId, Recovery, RegistryRules, Rotation, WitnessRule,
+    Act, Action, KeyGroup, KeySet, OrderedTime, ProposalId, Recovery, RevocationTerms, Rotation,
+    RulesVersion, WitnessRule,
 };
 
 use crate::rules::world::{World, admin_key, fed, public, registration, signed, team, team_key, trust};
@@ -41,7 +42,8 @@ fn history(world: &mut World, name: &str) {
     let group = KeyGroup::Team(team(1));
     let _ = world.run(name, Act::ChangeKeys { group, add: vec![], threshold: 1 });
     for grace_until in [world.now.plus_days(1), OrderedTime(0)] {
-        let _ = world.run_signed(name, Act::RevokeKey { key: public(&admin), grace_until }, &[&new]);
+        let _ =
+            world.run_signed(name, RevocationTerms::GraceUntil(grace_until).revoke(public(&admin)), &[&new]);
         let _ = world.run(name, trust("b", 1_000));
     }
     let admin = KeySet::new([public(&found)], 1).unwrap();
@@ -52,7 +54,7 @@ fn history(world: &mut World, name: &str) {
 
 #[test]
 fn a_history_under_each_version_ends_in_the_certified_digest() {
-    let [first, second, third] = [1, 2, 3].map(|number| RegistryRules::numbered(number).unwrap());
+    let [first, second, third] = [1, 2, 3].map(|number| RulesVersion::numbered(number).unwrap());
     for (began, adopted, certified) in [
         (first, None, "88b49661b652fe5bcce828c4cb6ffd43627d3d8f701e880f9f4a86e3e06922a2"),
         (second, None, "2f0860ac2bba3d749ae98636a24e1f683cfcdedd8b6e90c92185cefa1886d3b9"),
@@ -65,8 +67,8 @@ fn a_history_under_each_version_ends_in_the_certified_digest() {
         world.run("a", trust("e", 5_000)).unwrap();
         history(&mut world, "g");
         if let Some(rules) = adopted {
-            pass(&mut world, &Action::AdoptRules(rules), &[]);
-            assert_eq!(world.registry.version().base(), rules);
+            pass(&mut world, &rules.adoption(), &[]);
+            assert_eq!(world.registry.version(), rules);
             history(&mut world, "h");
         }
         assert_eq!(world.registry.digest().to_string(), certified, "from {began} to {adopted:?}");

@@ -5,14 +5,14 @@
 
 use std::collections::BTreeMap;
 
-use jurat_council::{Recorder, standing_in};
+use jurat_council::standing::{Recorder, standing_in};
 use jurat_crypto::Digest;
 use jurat_log::{
     BatchStamp, Checkpoint, Entry, Erasure, LeafIndex, Note, OpaqueOperation, Redaction, RefusedEntry,
 };
 use jurat_member::{Core, Ledger as _};
 use jurat_pbft::{ReplicaId, Sequence};
-use jurat_trust::{KeyStanding, OrderedTime, ProposalId, Rejection, SignedOperation, Standing};
+use jurat_trust::{KeyStanding, OrderedTime, ProposalId, Rejection, SignedOperation, standing::Standing};
 
 use super::{Facts, Invariant, Stepped, Tampered, Verdict};
 
@@ -91,15 +91,15 @@ fn follows_from_log(facts: &Facts<'_>, core: &Core<Tampered>) -> Verdict {
                 }
             }
             Entry::Refused(RefusedEntry::Attestation(refused))
-                if matches!(
-                    registry.standing_of(&refused.attestor().key().into()),
-                    KeyStanding::Revoked(_)
-                ) =>
+                if matches!(registry.key_standing(refused.attestor().key()), KeyStanding::Revoked(_)) =>
             {
                 Ok(())
             }
             Entry::Refused(RefusedEntry::Attestation(_)) => {
                 return Err(format!("entry {index} is marked as refused, and no key was revoked"));
+            }
+            Entry::Erasure(_) | Entry::Standing(_) => {
+                return Err(format!("entry {index} does not follow from the registry"));
             }
             Entry::Attestation(_) | Entry::PrivateCommitment(_) | Entry::CouncilChange(_) => Ok(()),
         };

@@ -4,7 +4,10 @@ use std::path::Path;
 
 use jurat_api::counts;
 use jurat_council::{CouncilHistory, Seat};
-use jurat_log::{Checkpoint, ForkEvidence, Note, NoteKey, Policy, PolicyDraft, PolicyError, PolicyWord};
+use jurat_log::{
+    Checkpoint, ForkEvidence, Note, NoteKey, Policy,
+    policy::{PolicyDraft, PolicyError, PolicyWord},
+};
 use jurat_verify::rules::Signers;
 
 use super::{fork::Fork, proves};
@@ -25,7 +28,7 @@ pub(super) fn verify_fork(file: &Path, evidence: &ForkEvidence, trust: &Signers)
             }
         }
     }
-    Ok(Fork::verified(file, evidence, &signers, &policy))
+    Ok(Fork::verified(file, evidence, &signers))
 }
 
 /// Returns the keys of a checkpoint's log that have signed it. Fails if there are none.

@@ -7,7 +7,7 @@ use jurat_client::{
 };
 use jurat_crypto::VerifyingKey;
 use jurat_trust::{
-    Act, FederationId, KeyBytes, KeyGroup, OrderedTime, RegistryRules, RevocationTerms, Rotation, TeamId,
+    Act, FederationId, KeyBytes, KeyGroup, OrderedTime, RevocationTerms, Rotation, RulesVersion, TeamId,
 };
 use jurat_verify::source::KeyLoss;
 
@@ -147,8 +147,8 @@ pub(super) fn retire(context: &Context, arguments: &RetireArguments, output: Out
     let rules = end.ask.rules(context)?;
     let (key, retirement) = end.look_up(context)?;
     retirement.tell(*with_successors, output);
-    if let Some(until) = retirement.works_until.filter(|_| rules < RegistryRules::Third.number()) {
-        let latest = RegistryRules::Third;
+    if let Some(until) = retirement.works_until.filter(|_| rules < RulesVersion::THIRD.number()) {
+        let latest = RulesVersion::THIRD;
         return Err(Failure::False(format!(
             "the key was replaced or revoked and works until {until}: version {rules} of the registry's rules can't end \
              that sooner, version {latest} can:{}",
@@ -159,14 +159,14 @@ pub(super) fn retire(context: &Context, arguments: &RetireArguments, output: Out
     let grace_until = match grace.given() {
         Some(until) => until,
         // Any time in the past will do.
-        None if rules >= RegistryRules::Second.number() => OrderedTime(0),
+        None if rules >= RulesVersion::SECOND.number() => OrderedTime(0),
         None => grace.end(),
     };
     let act = if *with_successors {
-        RevocationTerms::new(None, true).revoke(key)
+        RevocationTerms::at_once(None, true).revoke(key)
     } else {
-        // An absurd number of days must stay a time that the registry refuses, and not turn into terms.
-        Act::RevokeKey { key, grace_until: grace_until.min(OrderedTime(u64::MAX / 2)) }
+        // An absurd number of days must stay a time that can be encoded, and that the registry refuses.
+        RevocationTerms::GraceUntil(grace_until.min(OrderedTime(u64::MAX / 2))).revoke(key)
     };
     ask(context, &end.by.federation, act, &end.ask, output)
 }
@@ -191,7 +191,7 @@ pub(super) fn revoke(context: &Context, arguments: &RevokeArguments, output: Out
         && is_earlier(end.proven_end(context, &key)?);
     let with_successors = !(*keep_successors || is_own_rotation);
     retirement.tell(with_successors, output);
-    let act = RevocationTerms::new(Some(since), with_successors).revoke(key);
+    let act = RevocationTerms::at_once(Some(since), with_successors).revoke(key);
     ask(context, &end.by.federation, act, &end.ask, output)
 }
 

@@ -18,8 +18,7 @@ use jurat_council::CouncilHistory;
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_text::{Command, names};
 use jurat_trust::{
-    Act, EnrolmentRequest, FederationId, Operation, ProposalId, RegistryRules, RevocationTerms, RulesVersion,
-    SequenceDomain, SignedOperation,
+    Act, EnrolmentRequest, FederationId, Operation, ProposalId, RulesVersion, SequenceDomain, SignedOperation,
 };
 use serde::Serialize;
 
@@ -181,8 +180,7 @@ impl AskArguments {
             return Ok(ask_node::<Summary>(&client, &Query::Summary)?.answer.rules);
         }
         let history = self.trusted_history(context)?;
-        Ok(history
-            .map_or(RegistryRules::First.number(), |history| history.genesis().rules_version().number()))
+        Ok(history.map_or(RulesVersion::FIRST.number(), |history| history.genesis().rules_version().number()))
     }
 
     /// Fails if the node's rules are older than the fourth. Without a node, the rules in force are not known.
@@ -507,7 +505,7 @@ pub(super) fn submit(
     let client = &log.node()?;
     let registry = OpenRegistry::Node(client.clone());
     let Operation { sequence, act, .. } = file.operation();
-    if matches!(act, Act::RevokeKey { grace_until, .. } if RevocationTerms::read(*grace_until).is_some()) {
+    if matches!(act, Act::RevokeKey { terms, .. } if terms.grace_until().is_none()) {
         require_fourth_rules(ask_node::<Summary>(client, &Query::Summary)?.answer.rules, "this revocation")?;
     }
     let is_repeated =

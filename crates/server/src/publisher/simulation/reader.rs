@@ -7,7 +7,8 @@ use std::convert::Infallible;
 use jurat_council::CouncilHistory;
 use jurat_crypto::Digest;
 use jurat_log::{
-    Checkpoint, Fetch, LogReader, Note, TILE_WIDTH, TileCoord, TileKind, item_hash, redacted_path,
+    Checkpoint, Fetch, LogReader, Note, TILE_WIDTH, TileCoord, TileKind,
+    redaction::{item_hash, redacted_path},
 };
 
 use super::{store::Files, tile_at};
@@ -76,7 +77,7 @@ impl<'a> CopiedLog<'a> {
         for bundle in 0..self.checkpoint.size().value().div_ceil(TILE_WIDTH as u64) {
             leaves.extend(
                 self.reader
-                    .items(bundle)
+                    .served_items(bundle)
                     .map_err(|error| error.to_string())?
                     .iter()
                     .map(|item| item_hash(item)),
