@@ -5,6 +5,7 @@ use std::{
     sync::mpsc,
 };
 
+use jurat_client::{Refusal, RefusalKind};
 use jurat_log::{Attestation, Receipt};
 use jurat_verify::{FederationId, rules::checkpoint};
 
@@ -12,8 +13,7 @@ use crate::{
     Anchor, Batch, Claim, Council, Digest, Event, Failure, Files, LoggedReceipt, Saved, Signer, Trust,
     Warning,
     batch::Prepared,
-    manifests,
-    naming::{self, NO_FREE_TEXT},
+    manifests, naming,
     photo::inheritance::Lineage,
     place::{Fresh, Place},
     revision::Reviser,
@@ -82,7 +82,7 @@ impl Attester {
             match event {
                 Event::Saved(mut receipts) => saved = receipts.pop(),
                 Event::Warning(Warning::KeptPrivate(file)) => {
-                    return Err(Failure::Usage(format!("{file}; nothing was sent")));
+                    return Err(Failure::Private(format!("{file}; nothing was sent")));
                 }
                 Event::Warning(
                     skipped @ (Warning::Skipped { .. }
@@ -91,7 +91,7 @@ impl Attester {
                     | Warning::Pruned { .. }
                     | Warning::Undecided { .. }),
                 ) => {
-                    return Err(Failure::False(skipped.to_string()));
+                    return Err(Failure::Withdrawn(skipped.to_string()));
                 }
                 // This notice is for someone who tries the command.
                 Event::Warning(Warning::PublicOutlines) => {}
@@ -104,8 +104,9 @@ impl Attester {
         let is_skip =
             |warning: &&Warning| matches!(warning, Warning::LeftOut(_) | Warning::SamePicture { .. });
         let saved = saved.ok_or_else(|| match warnings.iter().find(is_skip) {
-            Some(skipped) => Failure::False(skipped.to_string()),
-            None => Failure::unreachable("the node gave no answer"),
+            Some(skipped @ Warning::SamePicture { .. }) => Failure::Withdrawn(skipped.to_string()),
+            Some(skipped) => Failure::Rejected(skipped.to_string()),
+            None => Failure::BadResponse("the node gave no answer".into()),
         })?;
         Ok(Saved { warnings, ..saved })
     }
@@ -155,7 +156,10 @@ impl Attester {
             attestation = prepared.attestation;
         }
         let logged = match council.submit(&attestation, &log) {
-            Err(refusal) if refusal.message().contains(NO_FREE_TEXT) && log.may_refuse_hashes() => {
+            Err(refusal)
+                if refusal.refusal().map(Refusal::kind) == Some(RefusalKind::NoFreeText)
+                    && log.may_refuse_hashes() =>
+            {
                 attestation = naming::without_hash(&self.signer, &attestation).unwrap_or(Err(refusal))?;
                 council.submit(&attestation, &log)?
             }

@@ -203,7 +203,7 @@ impl<'a> Batch<'a> {
     ) -> Result<(), Failure> {
         let Self { mut rounds, reporter, signer, pause } = self;
         let _provisional = rounds.provisional();
-        demand_descriptors(MIN_DESCRIPTORS).map_err(Failure::unreachable)?;
+        demand_descriptors(MIN_DESCRIPTORS).map_err(Failure::local)?;
         let is_routine = rounds.revival() == ResignPolicy::Prevented;
         let council = &if is_routine { council.for_routine_call() } else { council.for_one_call() };
 

@@ -185,9 +185,9 @@ const fn advice(refused: &Warning) -> &'static str {
 
 fn refusal(warning: &Warning, advice: &str, inquiry: &Inquiry) -> Failure {
     match inquiry.outage() {
-        Some(outage) => Failure::Unreachable(format!(
+        Some(outage) => outage.clone().into_inconclusive().map(|_| format!(
             "{warning}; not attested: can't look up whether a colleague has accepted that: {outage}; try again"
         )),
-        None => Failure::False(format!("{warning}; {advice}")),
+        None => Failure::Changed(format!("{warning}; {advice}")),
     }
 }

@@ -129,7 +129,7 @@ impl Claim {
     }
 
     /// Vouches for a file although you or your federation have withdrawn it, or may have. Otherwise such a file is refused
-    /// with [`Failure::False`]. It suits one file at a time, or a manifest.
+    /// with [`Failure::Withdrawn`]. It suits one file at a time, or a manifest.
     pub fn vouch_again(self) -> Self {
         Self { vouches_again: true, ..self }
     }
@@ -137,7 +137,7 @@ impl Claim {
     /// Marks the claim as part of an unattended run, which undoes nothing that you or a colleague have decided.
     ///
     /// A file is skipped if it is [withdrawn](Warning::Skipped) or [may be](Warning::Hidden), for which an
-    /// [`Attester`](crate::Attester) returns [`Failure::False`]. A manifest that would list such a file is skipped too.
+    /// [`Attester`](crate::Attester) returns [`Failure::Withdrawn`]. A manifest that would list such a file is skipped too.
     /// A caption [gives way](Warning::KeepsCaption) to the current one if it was replaced, or if that
     /// is a colleague's correction. Findings are not affected.
     ///

@@ -14,7 +14,7 @@ use jurat_council::CouncilHistory;
 use jurat_log::Attestation;
 use jurat_trust::Revoker;
 use jurat_verify::{
-    Location, Source as _,
+    Location,
     source::{Candidate, View},
 };
 
@@ -64,18 +64,6 @@ impl Council {
         Ok(Self::at(Location::of_client(&Client::new(nodes, TIMEOUT)?)?, None))
     }
 
-    /// Reports a request that a node refuses as [`Failure::Refused`], with its status, title and `Retry-After`. Without
-    /// this, a refusal is `Unreachable` or `False`, and has only a message.
-    #[must_use]
-    pub fn with_refusals(self) -> Self {
-        Self { location: self.location.with_refusals(), ..self }
-    }
-
-    /// Returns a failure in the form that the application has asked for: with its refusal, or without.
-    pub(crate) fn report(&self, failure: impl Into<Failure>) -> Failure {
-        self.location.report(failure.into())
-    }
-
     /// Names the council at a command's location, whose view it then shares.
     pub fn at(location: Location, anchor: Option<Anchor>) -> Self {
         Self {
@@ -110,14 +98,12 @@ impl Council {
     /// Asks a node for its council's history. Each step is verified, but the genesis is only the node's word.
     pub fn history(&self) -> Result<CouncilHistory, Failure> {
         let client = self.location.client()?.with_timeout(TIMEOUT);
-        let history = self.location.spawn(async move { checks::fetch_history(&client).await }).wait()?;
-        history.map_err(|failure| self.report(failure))
+        self.location.spawn(async move { checks::fetch_history(&client).await }).wait()?
     }
 
     /// Checks that the log is the right one for the anchor and the signer, before anything becomes public.
     pub fn check(&self, signer: Option<&Signer>) -> Result<CheckedLog, Failure> {
-        let log =
-            CheckedLog::open(self.location.clone(), self.view()?).map_err(|failure| self.report(failure))?;
+        let log = CheckedLog::open(self.location.clone(), self.view()?)?;
         if let Some(signer) = signer.filter(|signer| signer.is_restricted()) {
             signer.check_network(log.history()?.genesis().network())?;
         }
@@ -141,7 +127,7 @@ impl Council {
 
     /// Puts the one cause into a log's refusal of an ended key, if the key's record shows it.
     pub(crate) fn with_cause(&self, failure: Failure, key: &Vkey) -> Failure {
-        if !failure.message().contains(ANY_END) {
+        if !failure.refusal().is_some_and(|refusal| refusal.problem().detail.contains(ANY_END)) {
             return failure;
         }
         let ask = |log: &NodeLog| Ok(log.lookup.key(key.key()).map(|record| record.answer));
@@ -161,9 +147,9 @@ impl Council {
         let logged = log.submit(|node| {
             let node = node.clone();
             let attestation = attestation.clone();
-            match self.location.spawn(async move { node.try_attest(&attestation).await }).wait()? {
+            match self.location.spawn(async move { node.attest(&attestation).await }).wait()? {
                 Err(wrong @ (ClientError::Receipt(_) | ClientError::Nonsense(_))) => Ok(Err(wrong.into())),
-                answer => Ok(Ok(answer?.map_err(|refusal| self.report(refusal))?)),
+                answer => Ok(Ok(answer?)),
             }
         })?;
         self.recent.note_entry(logged.index, attestation);

@@ -40,4 +40,4 @@ pub use withdrawal::{Target, Withdrawal, Withdrawn, Yank};
 
 pub use jurat_client::LoggedReceipt;
 pub use jurat_crypto::SecretKey;
-pub use jurat_verify::{Anchor, Digest, Failure, FederationId, Memory, Refusal, Vkey};
+pub use jurat_verify::{Anchor, Digest, Failure, FederationId, IoError, Memory, Refusal, RefusalKind, Vkey};

@@ -9,6 +9,7 @@ mod written;
 use std::{
     cmp::Reverse,
     collections::HashSet,
+    io::ErrorKind,
     path::{Path, PathBuf},
     rc::Rc,
 };
@@ -351,8 +352,7 @@ fn of_file(file: &Path, digest: &Digest, claim: &Claim) -> Manifest<'static> {
 }
 
 fn predicate_of(claim: &Claim) -> Result<Box<RawValue>, Failure> {
-    RawValue::from_string(on_one_line(claim.predicate.as_deref().unwrap_or("{}")))
-        .map_err(Failure::unreachable)
+    RawValue::from_string(on_one_line(claim.predicate.as_deref().unwrap_or("{}"))).map_err(Failure::internal)
 }
 
 /// Stores a manifest durably beside `base` without replacing any file, and returns its path.
@@ -371,15 +371,16 @@ pub(crate) fn store(base: &Path, bytes: &[u8], is_private: bool) -> Result<PathB
             return Ok(path);
         }
     }
-    Err(Failure::Unreachable(format!(
-        "other files have the names for the manifest of {}",
-        names::shown(base)
-    )))
+    Err(Failure::io(
+        base,
+        &ErrorKind::AlreadyExists.into(),
+        format!("other files have the names for the manifest of {}", names::shown(base)),
+    ))
 }
 
 fn new_salt() -> Result<String, Failure> {
     let mut salt = [0; 32];
-    key_file::fill(&mut salt).map_err(Failure::unreachable)?;
+    key_file::fill(&mut salt).map_err(Failure::local)?;
     Ok(HEXLOWER.encode(&salt))
 }
 

@@ -8,9 +8,6 @@ use serde_json::Value;
 
 use crate::{Claim, Digest, Failure, Signer, standing::Plain};
 
-/// The words by which a node refuses a stranger's annotation. They are the problem's title, and part of its detail.
-pub(crate) const NO_FREE_TEXT: &str = "no free text";
-
 /// Returns subjects as a JSON array.
 pub(crate) fn list<'a>(subjects: impl IntoIterator<Item = &'a SignedFile>) -> String {
     format!("[{}]", subjects.into_iter().map(|it| it.json.as_str()).collect::<Vec<_>>().join(","))

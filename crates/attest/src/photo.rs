@@ -166,7 +166,7 @@ impl Photo {
             }
             match &file.picture {
                 Ok(picture) if file.path != hashed && !model.has_rendition(picture) => {
-                    return Err(Failure::False(format!(
+                    return Err(Failure::Rejected(format!(
                         "{} shows another picture than {}, so it is not a rendition; nothing was sent",
                         shown(file.path),
                         shown(hashed)
@@ -183,7 +183,7 @@ impl Photo {
                 Err(_) if file.path == original => {
                     warnings.push(Warning::NotDecoded { file: file.path.into(), format: "this file".into() });
                 }
-                Err(error) => return Err(Failure::False(format!("{}: {error}", shown(file.path)))),
+                Err(error) => return Err(Failure::Malformed(format!("{}: {error}", shown(file.path)))),
             }
 
             let is_original = subjects.is_empty();
@@ -207,7 +207,7 @@ impl Photo {
             });
         }
 
-        let subjects = serde_json::to_string(&subjects).map_err(Failure::unreachable)?;
+        let subjects = serde_json::to_string(&subjects).map_err(Failure::internal)?;
         let others = all[1..].iter().map(|file| (file.path.into(), file.digest)).collect();
         Ok(Described { subjects, first: (original.into(), all[0].digest), others, warnings })
     }
@@ -229,7 +229,7 @@ fn model_among<'a>(all: &'a [Decoded<'_>]) -> Result<(&'a Path, &'a Picture), Fa
     };
     let decoded = all.iter().filter_map(|file| Some((file.path, file.picture.as_ref().ok()?)));
     decoded.max_by_key(|(_, picture)| u64::from(picture.width()) * u64::from(picture.height())).ok_or_else(|| {
-        Failure::False(format!(
+        Failure::Malformed(format!(
             "{}: {problem}; you can attest it alone, with a JPEG, PNG or WebP of it as a rendition (--rendition), \
              which is hashed in its place",
             shown(original.path)
@@ -242,7 +242,10 @@ impl<'a> Decoded<'a> {
         let start = files::read_start(path, FORMAT_BYTES, "picture")?;
         let error = match Format::of(&start) {
             None if files::holds_secret(path) => {
-                return Err(Failure::False(format!("{} is a secret key, and not a picture", shown(path))));
+                return Err(Failure::Malformed(format!(
+                    "{} is a secret key, and not a picture",
+                    shown(path)
+                )));
             }
             None => Error::NotAPicture,
             Some(format) if !format.is_supported() => Error::Unsupported(format),

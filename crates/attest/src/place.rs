@@ -279,7 +279,7 @@ impl Place {
             }
         }
         let first = self.first.display();
-        Err(Failure::Unreachable(format!("{first} and the places beside it are taken by other files")))
+        Err(Failure::Local(format!("{first} and the places beside it are taken by other files")))
     }
 }
 
@@ -350,7 +350,7 @@ fn id(attestation: &Attestation, origin: Option<&Origin>) -> String {
 }
 
 fn cant_write(path: &Path, error: &io::Error) -> Failure {
-    Failure::Unreachable(format!("can't write the receipt {}: {}", path.display(), files::cause(error)))
+    Failure::io(path, error, format!("can't write the receipt {}: {}", path.display(), files::cause(error)))
 }
 
 /// Reads a file as text. Returns `None` if there is no file. One that is too long or is not text can't be a

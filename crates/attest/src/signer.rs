@@ -77,16 +77,14 @@ impl Signer {
             let advice =
                 "; to sign with an SSH key of type Ed25519, add it with ssh-add and give its .pub file";
             let advice = if holds_foreign_key(path) { advice } else { "" };
-            Failure::Unreachable(format!("{error}{advice}"))
+            Failure::from(error).map(|message| message + advice)
         })?;
         Ok(secret.into())
     }
 
     fn in_agent(PublicKey { key, name, .. }: PublicKey) -> Result<Self, Failure> {
         let agent = Agent::from_environment().ok_or_else(|| {
-            Failure::unreachable(
-                "this is a public key, and SSH_AUTH_SOCK is not set: give the secret key's file, or start ssh-agent",
-            )
+            Failure::Local("this is a public key, and SSH_AUTH_SOCK is not set: give the secret key's file, or start ssh-agent".into())
         })?;
         let vkey = name.map(|name| Vkey::new(name, SignatureType::Ed25519, key));
         Ok(Self { key, vkey, secret: Secret::InAgent(agent), network: None })
@@ -107,7 +105,7 @@ impl Signer {
     pub fn vkey(&self) -> Result<&Vkey, Failure> {
         match &self.vkey {
             Some(vkey) if vkey.kind() == SignatureType::Ed25519 => Ok(vkey),
-            Some(vkey) => Err(Failure::Unreachable(format!("{vkey} is not an attestor's key"))),
+            Some(vkey) => Err(Failure::Local(format!("{vkey} is not an attestor's key"))),
             None => Err(public_key::unnamed()),
         }
     }
@@ -115,7 +113,7 @@ impl Signer {
     /// Fails if the key is [restricted](Self::only_for) to another network.
     pub fn check_network(&self, network: NetworkId) -> Result<(), Failure> {
         match self.network {
-            Some(own) if own != network => Err(Failure::False(format!(
+            Some(own) if own != network => Err(Failure::Rejected(format!(
                 "the key is that of a node in network {own}, and signs nothing for network {network}: name a node of its \
                  own network; nothing was sent"
             ))),
@@ -165,7 +163,7 @@ impl Signer {
         let payload = Statement::compose(&placeholder, predicate_type, predicate, self.vkey()?)
             .map_err(|error| Failure::Usage(error.to_string()))?;
         // The subjects come before anything that the caller has written.
-        let placeholder = serde_json::to_string(&placeholder).map_err(Failure::unreachable)?;
+        let placeholder = serde_json::to_string(&placeholder).map_err(Failure::internal)?;
         self.sign_payload(String::from_utf8_lossy(&payload).replacen(&placeholder, subjects, 1).into())
     }
 
@@ -186,7 +184,7 @@ impl Signer {
             Secret::InMemory(key) => Ok(key.sign(message)),
             Secret::InAgent(agent) => agent
                 .sign(&self.key, message)
-                .map_err(|error| Failure::Unreachable(format!("can't sign through ssh-agent: {error}"))),
+                .map_err(|error| Failure::Local(format!("can't sign through ssh-agent: {error}"))),
         }
     }
 }
@@ -225,7 +223,7 @@ pub(crate) mod tests {
         let signer = signer().only_for(ours);
         let signature = signer.sign_for(ours, b"text").unwrap();
         assert!(signer.verifying_key().verify(b"text", &signature).is_ok());
-        assert!(matches!(signer.sign_for(theirs, b"text"), Err(Failure::False(_))));
+        assert!(matches!(signer.sign_for(theirs, b"text"), Err(Failure::Rejected(_))));
     }
 
     #[cfg(unix)]

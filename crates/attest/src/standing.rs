@@ -177,7 +177,7 @@ impl NodeLog {
         }
         if let Some(shortfall) = shortfall {
             listed.is_pruned = shortfall == Shortfall::Beginning;
-            listed.gaps.note(Failure::unreachable(INCOMPLETE_LIST), shortfall == Shortfall::Other);
+            listed.gaps.note(Failure::incomplete(INCOMPLETE_LIST), shortfall == Shortfall::Other);
         }
 
         let indexes = Vec::from_iter(BTreeSet::from_iter(indexes));
@@ -208,7 +208,7 @@ impl NodeLog {
         if let Some(redaction) = self.lookup.redaction(index)? {
             listed.hidden.extend(Hidden::of(index, &redaction));
             if redaction.decision().is_none() {
-                listed.gaps.note(Failure::Unreachable(withheld_warning(&redaction)), false);
+                listed.gaps.note(Failure::Incomplete(withheld_warning(&redaction)), false);
             }
             return Ok(());
         }
@@ -230,7 +230,7 @@ impl NodeLog {
         let withdrawal = self.lookup.withdrawal(attestation);
         match withdrawal.status {
             WithdrawalStatus::Withdrawn => return Ok(Some(Warning::Withdrawn { file })),
-            WithdrawalStatus::Unknown => return Err(Failure::Unreachable(withdrawal.describe())),
+            WithdrawalStatus::Unknown => return Err(Failure::Incomplete(withdrawal.describe())),
             WithdrawalStatus::NotWithdrawn => {}
         }
         if let Some(correction) = self.correction_of(&file, *index, attestation)? {

@@ -558,7 +558,7 @@ impl Warning {
 
     /// Turns the skip of a routine run into the failure of any other call.
     pub(crate) fn refusal(&self) -> Failure {
-        Failure::False(self.to_string().replacen("skipped", "not attested", 1))
+        Failure::Withdrawn(self.to_string().replacen("skipped", "not attested", 1))
     }
 
     /// Turns the skip of a routine run into the warning of a call that vouches again.

@@ -97,7 +97,7 @@ impl Attester {
     /// manifest, and so does a file's for its only receipt, unless that is a finding.
     ///
     /// If a colleague, an earlier key or a folder's manifest keeps the file trusted, the call withdraws your statements, and
-    /// then fails with [`Failure::False`]. The author's [look-alikes](Warning::LookAlike) of a photo stay too, and are named.
+    /// then fails with [`Failure::StillTrusted`]. The author's [look-alikes](Warning::LookAlike) of a photo stay too, and are named.
     ///
     /// The node learns the file's digest, unless the evidence beside or above the file shows that it is private. If the node
     /// doesn't prove its list, the call withdraws the statements that it has found, and then fails.
@@ -143,7 +143,7 @@ impl Attester {
     /// Withdraws a file for your whole federation, as `jurat withdraw --colleagues` does: the plain statements of all its
     /// keys, about all sizes. They are taken from the log. The path may also be `sha256:HEX`, or any plain receipt of the file.
     ///
-    /// This needs an admin key. Any other key withdraws its own statements. The call then fails with [`Failure::False`] if
+    /// This needs an admin key. Any other key withdraws its own statements. The call then fails with [`Failure::StillTrusted`] if
     /// [something stays](Warning::is_remainder), and so does an admin's.
     pub fn retract(&self, path: impl AsRef<Path>, reason: &str) -> Result<Withdrawn, Failure> {
         self.prepare_retraction(path, reason)?.submit_all()
@@ -185,7 +185,7 @@ impl Attester {
         // Another node may prove a whole list, but would come to the same refusal.
         let is_final = |chosen: &Result<Choice, Failure>| match chosen {
             Ok(choice) => !choice.warnings.iter().any(Warning::is_gap),
-            Err(failure) => !failure.may_pass(),
+            Err(failure) => !failure.is_inconclusive(),
         };
         let choose_in = |log: &NodeLog| {
             let chooser = Chooser { log, own };
@@ -281,12 +281,10 @@ impl<'a> Withdrawal<'a> {
             on_logged(target, logged);
         }
         if self.has_gap {
-            return Err(Failure::unreachable(
-                "the statements that were found are withdrawn, but others may still stand: try again, or ask another node",
-            ));
+            return Err(Failure::Incomplete("the statements that were found are withdrawn, but others may still stand: try again, or ask another node".into()));
         }
         if self.is_partial {
-            return Err(Failure::False(
+            return Err(Failure::StillTrusted(
                 "the file is not fully withdrawn: a statement still vouches for it or for one of its sizes"
                     .into(),
             ));

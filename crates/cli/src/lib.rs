@@ -101,9 +101,9 @@ enum Command {
 }
 
 fn exit_code(failure: &Failure) -> u8 {
-    match failure.plain() {
-        Failure::False(_) => 1,
+    match failure {
         Failure::Usage(_) => 2,
+        failure if failure.is_negative() => 1,
         _ => 3,
     }
 }
@@ -263,7 +263,7 @@ fn explain(error: &clap::Error) -> ExitCode {
 
 /// Creates the runtime for commands that talk to nodes.
 fn runtime() -> Result<tokio::runtime::Runtime, Failure> {
-    jurat_os::runtime::runtime().map_err(Failure::unreachable)
+    jurat_os::runtime::runtime().map_err(Failure::local)
 }
 
 /// Returns all commands, for tests that read their help.

@@ -1,33 +1,36 @@
 //! A client of a node, or of several nodes of one log.
 
+mod answer;
 mod error;
 mod lines;
 mod payment;
 mod receipt;
 mod refusal;
+mod request;
 
 use std::{fmt, net::SocketAddr, time::Duration};
 
-use http_body_util::{BodyExt, Full};
-use hyper::{Method, Request, Response, StatusCode, body::Bytes, body::Incoming, header};
+use http_body_util::BodyExt;
+use hyper::{
+    Response,
+    body::{Bytes, Incoming},
+    header,
+};
 use jurat_log::Attestation;
 use tokio::time::{Instant, timeout};
 
 use crate::{
     Line, Next, Role, SendError, Servers,
-    outgoing::{
-        Outgoing, OutgoingConfig,
-        failover::{Kind, asked_delay},
-        impostor::{is_foreign_content, is_web_page},
-        progress::Progress,
-    },
+    outgoing::{Outgoing, OutgoingConfig, failover::asked_delay, progress::Progress},
     without_passwords,
 };
 
+pub use answer::Answer;
 pub use error::{ClientError, Problem};
 pub use lines::Lines;
 pub use receipt::{LoggedReceipt, ReceiptChecker};
-pub use refusal::{Refusal, Reply};
+pub use refusal::{Refusal, RefusalKind};
+pub use request::Request;
 
 /// Maximum size of an answer in bytes.
 const MAX_ANSWER: usize = 256 << 20;
@@ -45,87 +48,6 @@ pub struct Client {
     outgoing: Outgoing,
     nodes: Servers,
     timeout: Duration,
-}
-
-/// A node's answer to a request.
-#[derive(Debug)]
-pub struct Answer {
-    /// The HTTP status.
-    pub status: StatusCode,
-    /// The whole body.
-    pub body: Bytes,
-}
-
-/// A request that can be sent to any node.
-#[derive(Clone)]
-struct Question<'a> {
-    path: &'a str,
-    /// Type and content of a POST.
-    body: Option<(&'a str, Bytes)>,
-    /// True if the time limit starts anew whenever the answer makes progress.
-    is_patient: bool,
-    /// Tells whether a successful answer leaves nothing to ask other nodes for.
-    is_complete: &'a (dyn Fn(&[u8]) -> bool + Sync),
-}
-
-impl<'a> Question<'a> {
-    fn get(path: &'a str) -> Self {
-        Self { path, body: None, is_patient: false, is_complete: &|_| true }
-    }
-
-    fn post(path: &'a str, content_type: &'a str, body: Vec<u8>) -> Self {
-        Self { body: Some((content_type, body.into())), ..Self::get(path) }
-    }
-
-    fn to(&self, node: &str) -> Result<Request<Full<Bytes>>, ClientError> {
-        let request = Request::builder().uri(format!("{node}{}", self.path));
-        let request = match &self.body {
-            None => request.body(Full::default()),
-            Some((content_type, body)) => request
-                .method(Method::POST)
-                .header(header::CONTENT_TYPE, *content_type)
-                .body(Full::new(body.clone())),
-        };
-        request.map_err(|error| ClientError::Address(error.to_string()))
-    }
-
-    /// Corrects the step that the status of an answer calls for.
-    fn next(&self, answer: &Answer, by_status: Next) -> Next {
-        if by_status == Next::Done && answer.is_foreign(self.path) {
-            Next::Down
-        } else if answer.status.is_success() && !(self.is_complete)(&answer.body) {
-            Next::Elsewhere
-        } else if answer.status == StatusCode::NOT_FOUND && answer.problem().title == "no such path" {
-            // A follower can have the largest checkpoint, but only members serve the registry.
-            Next::Missing
-        } else if answer.price().is_some() || self.path == "/readyz" {
-            // A higher price, or "not ready", is the news that the caller asked for.
-            Next::Done
-        } else if by_status == Next::Done && answer.status.is_client_error() && self.may_be_repeated() {
-            Next::Refused
-        } else {
-            self.after_failure(by_status)
-        }
-    }
-
-    fn kind(&self) -> Kind {
-        match &self.body {
-            None => Kind::Read,
-            Some((_, body)) if self.may_be_repeated() => Kind::Submission(body.len()),
-            Some(_) => Kind::Exclusive,
-        }
-    }
-
-    /// Returns false for a message, which a node would refuse as a replay. A log takes an entry only once, however often
-    /// and wherever it is submitted.
-    fn may_be_repeated(&self) -> bool {
-        self.body.is_none() || !self.path.starts_with("/api/v1/messages")
-    }
-
-    /// Keeps a message from being sent again if it may have arrived.
-    fn after_failure(&self, next: Next) -> Next {
-        if next == Next::Again && !self.may_be_repeated() { Next::Down } else { next }
-    }
 }
 
 impl Client {
@@ -200,78 +122,27 @@ impl Client {
     /// this attestation and to lead to the root that it names. Only a [`Policy`](jurat_log::Policy) can tell
     /// whether the right members signed that root.
     pub async fn attest(&self, attestation: &Attestation) -> Result<LoggedReceipt, ClientError> {
-        Ok(self.try_attest(attestation).await??)
-    }
-
-    /// Like [`attest`](Self::attest), but a refusal is the inner error, and has its `Retry-After`.
-    pub async fn try_attest(
-        &self,
-        attestation: &Attestation,
-    ) -> Result<Result<LoggedReceipt, Refusal>, ClientError> {
         let envelope = attestation.to_envelope().into_bytes();
-        let reply =
-            self.post_reply("/api/v1/attestations?wait=receipt", "application/json", envelope).await?;
-        let body = match reply.success() {
-            Ok(body) => body,
-            Err(refusal) => return Ok(Err(refusal)),
-        };
+        let body = self.post("/api/v1/attestations?wait=receipt", "application/json", envelope).await?;
         let receipt: LoggedReceipt =
             serde_json::from_slice(&body).map_err(|error| ClientError::Nonsense(error.to_string()))?;
         ReceiptChecker::new(None).check(&receipt, attestation).map_err(ClientError::Receipt)?;
-        Ok(Ok(receipt))
+        Ok(receipt)
     }
 
-    /// Sends a GET request to a path of the node's interface.
-    pub async fn get(&self, path: &str) -> Result<Answer, ClientError> {
-        Ok(self.get_reply(path).await?.answer)
+    /// Returns the body at a path, such as `/status`. An error status is [`ClientError::Refused`].
+    pub async fn get(&self, path: &str) -> Result<Bytes, ClientError> {
+        Ok(self.send(Request::get(path)).await?.success()?)
     }
 
-    /// Like [`get`](Self::get), with the header `Retry-After`.
-    pub async fn get_reply(&self, path: &str) -> Result<Reply, ClientError> {
-        self.ask(Question::get(path)).await
+    /// Posts to a path, and returns the body of the response. An error status is [`ClientError::Refused`].
+    pub async fn post(&self, path: &str, content_type: &str, body: Vec<u8>) -> Result<Bytes, ClientError> {
+        Ok(self.send(Request::post(path, content_type, body)).await?.success()?)
     }
 
-    /// Sends a POST request to a path of the node's interface.
-    pub async fn post(&self, path: &str, content_type: &str, body: Vec<u8>) -> Result<Answer, ClientError> {
-        Ok(self.post_reply(path, content_type, body).await?.answer)
-    }
-
-    /// Like [`post`](Self::post), with the header `Retry-After`.
-    pub async fn post_reply(
-        &self,
-        path: &str,
-        content_type: &str,
-        body: Vec<u8>,
-    ) -> Result<Reply, ClientError> {
-        self.ask_and_pay(Question::post(path, content_type, body)).await
-    }
-
-    /// Like [`post`](Self::post), for long answers. The time limit covers sending the request and waiting. It starts anew
-    /// when the answer begins, and with every 64 KiB of it.
-    pub async fn post_patiently(
-        &self,
-        path: &str,
-        content_type: &str,
-        body: Vec<u8>,
-    ) -> Result<Answer, ClientError> {
-        Ok(self.post_until(path, content_type, body, |_| true).await?.answer)
-    }
-
-    /// Like [`post_patiently`](Self::post_patiently), but also asks the other nodes while the answer is not complete.
-    #[doc(hidden)]
-    pub async fn post_until(
-        &self,
-        path: &str,
-        content_type: &str,
-        body: Vec<u8>,
-        is_complete: impl Fn(&[u8]) -> bool + Sync,
-    ) -> Result<Reply, ClientError> {
-        self.ask_and_pay(Question {
-            is_patient: true,
-            is_complete: &is_complete,
-            ..Question::post(path, content_type, body)
-        })
-        .await
+    /// Returns the response whatever its status, for a protocol in which an error status has a body of its own.
+    pub async fn send(&self, request: Request<'_>) -> Result<Answer, ClientError> {
+        self.ask_and_pay(request).await
     }
 
     /// Returns the lines of a streamed answer, such as that of `/api/v1/events`.
@@ -286,21 +157,20 @@ impl Client {
                 return Ok((Ok(answer.into_body()), next));
             }
             let refusal = self.whole(answer, start, false).await?;
-            let next = Question::get(path).next(&refusal, next);
-            Ok((Err(refusal.problem()), next))
+            let next = Request::get(path).next(&refusal, next);
+            Ok((Err(refusal.refusal()), next))
         };
-        let body = self.ask_nodes(&Question::get(path), read).await??;
+        let body = self.ask_nodes(&Request::get(path), read).await??;
         Ok(Lines::new(self.to_string(), body))
     }
 
-    async fn ask(&self, question: Question<'_>) -> Result<Reply, ClientError> {
+    async fn ask(&self, question: Request<'_>) -> Result<Answer, ClientError> {
         let question = &question;
         let read = |answer: Response<Incoming>, start| async move {
             let by_status = Next::after(&answer);
-            let retry_after = asked_delay(answer.headers());
             let answer = self.whole(answer, start, question.is_patient).await?;
             let next = question.next(&answer, by_status);
-            Ok((Reply { answer, retry_after }, next))
+            Ok((answer, next))
         };
         Box::pin(self.ask_nodes(question, read)).await
     }
@@ -308,7 +178,7 @@ impl Client {
     /// Sends a request until a node's answer stands. `read` gets each answer, and the time at which its request began.
     async fn ask_nodes<T, F>(
         &self,
-        question: &Question<'_>,
+        question: &Request<'_>,
         read: impl Fn(Response<Incoming>, Instant) -> F + Copy,
     ) -> Result<T, ClientError>
     where
@@ -376,7 +246,7 @@ impl Client {
             progress.advance(bytes.len());
             body.extend_from_slice(&bytes);
         }
-        Ok(Answer { status: answer.status(), body: body.into() })
+        Ok(Answer { status: answer.status(), body: body.into(), retry_after: asked_delay(answer.headers()) })
     }
 
     fn unreachable(&self, node: &str, error: &SendError) -> ClientError {
@@ -397,48 +267,6 @@ fn late(limit: Duration) -> SendError {
 impl fmt::Display for Client {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&without_passwords(self.nodes.preferred()))
-    }
-}
-
-impl Answer {
-    /// Returns the body of a successful answer, or the node's problem as an error.
-    pub fn success(self) -> Result<Bytes, ClientError> {
-        if self.status.is_success() { Ok(self.body) } else { Err(self.problem().into()) }
-    }
-
-    /// Returns true if no node would give this answer. A node explains every refusal with a [`Problem`].
-    fn is_foreign(&self, path: &str) -> bool {
-        if self.status.is_success() {
-            is_foreign_content(path, &self.body)
-        } else {
-            serde_json::from_slice::<Problem>(&self.body).is_err()
-        }
-    }
-
-    /// Returns the required price if the node refused a bulletin as too cheap.
-    #[must_use]
-    pub fn price(&self) -> Option<u32> {
-        self.status.is_client_error().then(|| self.problem().price).flatten()
-    }
-
-    /// Returns the problem that the node reports.
-    #[must_use]
-    pub fn problem(&self) -> Problem {
-        serde_json::from_slice(&self.body).unwrap_or_else(|_| Problem {
-            title: format!("the node answered {}", self.status),
-            detail: match self.status {
-                StatusCode::UNAUTHORIZED => {
-                    "it needs the right password, as USER:PASSWORD@ before the host in its URL".into()
-                }
-                _ if is_web_page(&self.body) => {
-                    "this web page comes from a proxy, or from a server that is no node".into()
-                }
-                _ => String::from_utf8_lossy(&self.body).chars().take(200).collect(),
-            },
-            field: None,
-            price: None,
-            status: self.status.as_u16(),
-        })
     }
 }
 
@@ -469,7 +297,7 @@ mod tests {
             stream.read_to_end(&mut Vec::new()).await
         });
         let client = Client::new(&url, Duration::from_secs(4))?;
-        Ok(client.post_patiently("/", "text/plain", Vec::new()).await?.body.len())
+        Ok(client.send(Request::post("/", "text/plain", Vec::new()).until(&|_| true)).await?.body.len())
     }
 
     /// Starts a server that gives one answer to everything, and returns its URL.
@@ -500,7 +328,7 @@ mod tests {
         ] {
             let first = answering(status, body).await;
             let client = Client::new(&format!("{first},{node}"), Duration::from_mins(1)).unwrap();
-            let answer = client.get(path).await.unwrap();
+            let answer = client.send(Request::get(path)).await.unwrap();
             assert_eq!(answer.body != body, gives_way, "{body}");
             assert_eq!(client.to_string() == node, gives_way, "{body}");
         }
@@ -512,7 +340,8 @@ mod tests {
         {
             let client =
                 Client::new(&answering("404 Not Found", body).await, Duration::from_mins(1)).unwrap();
-            let problem = client.get("/status").await.unwrap().problem();
+            let error = client.get("/status").await.unwrap_err();
+            let problem = error.refusal().unwrap().problem();
             assert!(problem.detail.starts_with(detail), "{problem:?}");
         }
     }

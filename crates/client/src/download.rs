@@ -25,7 +25,7 @@ use tokio::{
 };
 
 use crate::{
-    Answer, Line, Next, Refusal, Reply, Servers, base_url, is_url,
+    Answer, Line, Next, Refusal, Servers, base_url, is_url,
     outgoing::{
         Outgoing,
         failover::{Kind, asked_delay, retry_after},
@@ -270,8 +270,7 @@ impl Getter {
         let progress = Progress::default();
         let body = timeout(REFUSAL_TIMEOUT, self.read_body(url, body, MAX_REFUSAL_BYTES, &progress)).await;
         let body = body.ok().and_then(Result::ok).unwrap_or_default();
-        let answer = Answer { status: head.status, body: body.into() };
-        Reply { answer, retry_after: asked_delay(&head.headers) }.refusal()
+        Answer { status: head.status, body: body.into(), retry_after: asked_delay(&head.headers) }.refusal()
     }
 
     async fn decoded(

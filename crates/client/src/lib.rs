@@ -14,7 +14,7 @@ pub mod solving;
 pub mod url;
 
 pub use client::{
-    Answer, Client, ClientError, Lines, LoggedReceipt, Problem, ReceiptChecker, Refusal, Reply,
+    Answer, Client, ClientError, Lines, LoggedReceipt, Problem, ReceiptChecker, Refusal, RefusalKind, Request,
 };
 pub use jurat_api::{bulletin_json, message_json, registry_json, stamp_json, time};
 pub use outgoing::{

@@ -1,52 +1,157 @@
 //! The error of this crate.
 
-use std::fmt::Display;
-
-use jurat_os::files::FileError;
+use std::{fmt::Display, io, path::Path};
 
 #[cfg(feature = "online")]
-use jurat_client::Refusal;
+use jurat_client::{ClientError, Refusal, key_file::KeyFileIoError};
+#[cfg(feature = "online")]
+use jurat_crypto::KeyFileError;
+use jurat_os::files::{FileError, IoError};
 
-/// The reason why something could not be done, in words for people. A file that fails a check is no such error: it gets
-/// a [`Verdict`](crate::Verdict).
+/// The reason why something could not be done. A file that fails a check is no such error: it gets a
+/// [`Verdict`](crate::Verdict). Each variant displays a message for people, whose words may change.
+///
+/// | what to do | how to tell | variants |
+/// |---|---|---|
+/// | try again, or ask another node | [`may_pass`](Self::may_pass) | `Unreachable`, `BadResponse`, `Incomplete`, `Stale`, `ShorterLog`, and some `Refused` |
+/// | raise an alarm | [`is_alarm`](Self::is_alarm) | `CheckFailed`, `Fork` |
+/// | ask a person whether it is meant | by the variant | `Changed`, `Withdrawn`, `Private`, `StillTrusted` |
+/// | fix the input or the machine | none of these | all others |
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Failure {
-    /// A check has failed, or a request was refused.
+    /// A signature, proof or digest is wrong, or the log is not the one that the anchor names.
     #[error("{0}")]
-    False(String),
-    /// The arguments are malformed, or don't fit together.
+    CheckFailed(String),
+    /// Two checkpoints or two histories of the council conflict, although both are signed. Keep both as evidence.
     #[error("{0}")]
-    Usage(String),
-    /// Something can't be reached, read or written. Another attempt may succeed.
-    #[error("{0}")]
-    Unreachable(String),
-    /// Like `Unreachable`, if the user's own node is down or stuck. Only the commands make this variant.
-    #[error("{0}")]
-    NodeAbsent(String),
-    /// A server has refused a request. Only a caller who asks for it gets this variant, with
-    /// [`Location::with_refusals`](crate::Location::with_refusals). Any other gets the `failure` in it.
+    Fork(String),
+
+    /// A node or a copy of the log can't be reached.
+    #[error("{message}")]
+    #[non_exhaustive]
+    Unreachable {
+        /// The text for people.
+        message: String,
+    },
+    /// A server has refused a request.
     #[cfg(feature = "online")]
-    #[error("{failure}")]
+    #[error("{message}")]
     #[non_exhaustive]
     Refused {
-        /// The response's status, title and `Retry-After`.
+        /// The response's status, kind and `Retry-After`.
         refusal: Box<Refusal>,
-        /// The message, as `Unreachable` if another attempt may succeed, and otherwise as `False`.
-        failure: Box<Self>,
+        /// True if the request only prepared the call, so that the refusal is not the call's answer.
+        is_indirect: bool,
+        /// The text for people.
+        message: String,
     },
+    /// A response is malformed, or lacks its proof.
+    #[error("{0}")]
+    BadResponse(String),
+    /// A source leaves a question open: it withholds an entry, has pruned one, or proves too little.
+    #[error("{0}")]
+    Incomplete(String),
+    /// A source's checkpoint is too old to rely on, or behind that of another node.
+    #[error("{0}")]
+    Stale(String),
+    /// The log has fewer entries than an earlier checkpoint or a receipt proves. If that lasts, it has lost some.
+    #[error("{message}")]
+    #[non_exhaustive]
+    ShorterLog {
+        /// The number of entries that the source shows.
+        shown: u64,
+        /// The number of entries that are proven.
+        known: u64,
+        /// The text for people.
+        message: String,
+    },
+
+    /// A file was attested with other content, or is missing from an attested folder.
+    #[error("{0}")]
+    Changed(String),
+    /// A file was withdrawn or corrected, or may have been, and attesting it would undo that.
+    #[error("{0}")]
+    Withdrawn(String),
+    /// A file was attested privately, and the call would publish its digest.
+    #[error("{0}")]
+    Private(String),
+    /// Your statements are withdrawn, but another one still vouches for the file.
+    #[error("{0}")]
+    StillTrusted(String),
+
+    /// The arguments are wrong, or don't fit together.
+    #[error("{0}")]
+    Usage(String),
+    /// A file or text is not of the expected kind, such as a history or a picture.
+    #[error("{0}")]
+    Malformed(String),
+    /// The call doesn't fit the state of the log, or the key has no right to it.
+    #[error("{0}")]
+    Rejected(String),
+    /// There is nothing to work on, such as a file to check or a statement to withdraw.
+    #[error("{0}")]
+    NotFound(String),
+    /// A key is encrypted, and the passphrase is wrong or missing.
+    #[error("{0}")]
+    Passphrase(String),
+    /// This version, or this kind of source, can't do that.
+    #[error("{0}")]
+    Unsupported(String),
+    /// A local file can't be read or written.
+    #[error(transparent)]
+    Io(#[from] IoError),
+    /// Something else on this machine has failed, such as `ssh-agent` or the start of a thread.
+    #[error("{0}")]
+    Local(String),
+    /// Something has failed that should not be able to. Please report it.
+    #[error("{0}")]
+    Internal(String),
 }
 
+/// Deciding what to do.
 impl Failure {
-    /// Wraps an error of a disk or a network.
-    pub fn unreachable(error: impl Display) -> Self {
-        Self::Unreachable(error.to_string())
-    }
-
-    /// Returns true if another attempt may succeed.
+    /// Returns true if the same call may succeed later, or at another node. Wait for a [refusal](Self::refusal)'s `retry_after`.
     #[must_use]
     pub fn may_pass(&self) -> bool {
-        matches!(self.plain(), Self::Unreachable(_) | Self::NodeAbsent(_))
+        match self {
+            #[cfg(feature = "online")]
+            Self::Refused { refusal, .. } => refusal.may_pass(),
+            Self::Unreachable { .. }
+            | Self::BadResponse(_)
+            | Self::Incomplete(_)
+            | Self::Stale(_)
+            | Self::ShorterLog { .. } => true,
+            _ => false,
+        }
+    }
+
+    /// Returns true if somebody may have forged or altered something.
+    #[must_use]
+    pub const fn is_alarm(&self) -> bool {
+        matches!(self, Self::CheckFailed(_) | Self::Fork(_))
+    }
+
+    /// Returns true if the call has got a definite no. The command then exits with 1.
+    #[must_use]
+    pub fn is_negative(&self) -> bool {
+        match self {
+            #[cfg(feature = "online")]
+            Self::Refused { refusal, is_indirect, .. } => !(*is_indirect || refusal.may_pass()),
+            Self::Changed(_)
+            | Self::Withdrawn(_)
+            | Self::Private(_)
+            | Self::StillTrusted(_)
+            | Self::Malformed(_)
+            | Self::Rejected(_) => true,
+            _ => self.is_alarm(),
+        }
+    }
+
+    /// Returns true if the call has got no answer, so that it shows nothing about a file or a log. The command then exits with 3.
+    #[must_use]
+    pub fn is_inconclusive(&self) -> bool {
+        !(self.is_negative() || matches!(self, Self::Usage(_)))
     }
 
     /// Returns the server's refusal, if this is [`Refused`](Self::Refused).
@@ -55,46 +160,78 @@ impl Failure {
     pub fn refusal(&self) -> Option<&Refusal> {
         if let Self::Refused { refusal, .. } = self { Some(refusal) } else { None }
     }
-}
 
-impl Failure {
     /// The text for people.
     pub fn message(&self) -> &str {
         match self {
-            Self::False(message)
-            | Self::Usage(message)
-            | Self::Unreachable(message)
-            | Self::NodeAbsent(message) => message,
+            Self::Io(error) => error.message(),
             #[cfg(feature = "online")]
-            Self::Refused { failure, .. } => failure.message(),
+            Self::Refused { message, .. } => message,
+            Self::Unreachable { message }
+            | Self::ShorterLog { message, .. }
+            | Self::CheckFailed(message)
+            | Self::Fork(message)
+            | Self::Malformed(message)
+            | Self::Rejected(message)
+            | Self::Changed(message)
+            | Self::Withdrawn(message)
+            | Self::Private(message)
+            | Self::StillTrusted(message)
+            | Self::BadResponse(message)
+            | Self::Incomplete(message)
+            | Self::Stale(message)
+            | Self::NotFound(message)
+            | Self::Local(message)
+            | Self::Internal(message)
+            | Self::Passphrase(message)
+            | Self::Unsupported(message)
+            | Self::Usage(message) => message,
         }
     }
+}
 
-    /// Returns this failure without its refusal, as `False`, `Usage` or `Unreachable`.
-    #[must_use]
-    pub fn plain(&self) -> &Self {
-        #[cfg(feature = "online")]
-        if let Self::Refused { failure, .. } = self {
-            return failure;
-        }
-        self
+/// Making a failure, as a [`Source`](crate::Source) of your own has to.
+impl Failure {
+    /// Wraps an error as [`Unreachable`](Self::Unreachable).
+    pub fn unreachable(error: impl Display) -> Self {
+        Self::Unreachable { message: error.to_string() }
     }
 
-    /// Like [`plain`](Self::plain), for a caller who hasn't asked for refusals.
-    #[must_use]
-    pub(crate) fn into_plain(self) -> Self {
-        #[cfg(feature = "online")]
-        if let Self::Refused { failure, .. } = self {
-            return *failure;
-        }
-        self
+    /// Wraps an error as [`BadResponse`](Self::BadResponse).
+    pub fn bad_response(error: impl Display) -> Self {
+        Self::BadResponse(error.to_string())
     }
 
-    /// Adds the refusal that has caused this failure.
-    #[cfg(feature = "online")]
+    /// Wraps an error as [`Incomplete`](Self::Incomplete).
+    pub fn incomplete(error: impl Display) -> Self {
+        Self::Incomplete(error.to_string())
+    }
+
+    /// Wraps an error as [`Local`](Self::Local).
+    pub fn local(error: impl Display) -> Self {
+        Self::Local(error.to_string())
+    }
+
+    /// Wraps an error as [`Internal`](Self::Internal).
+    pub fn internal(error: impl Display) -> Self {
+        Self::Internal(error.to_string())
+    }
+
+    /// Wraps the system's error about a path as [`Io`](Self::Io). `message` is the whole text for people.
+    pub fn io(path: impl AsRef<Path>, source: &io::Error, message: String) -> Self {
+        Self::Io(IoError::new(path, source, message))
+    }
+
+    /// Returns the failure of a call for which this step was only a preparation. It is [inconclusive](Self::is_inconclusive),
+    /// and keeps its cause if that allows it.
     #[must_use]
-    pub fn caused_by(self, refusal: Refusal) -> Self {
-        Self::Refused { refusal: Box::new(refusal), failure: Box::new(self.into_plain()) }
+    pub fn into_inconclusive(self) -> Self {
+        match self {
+            #[cfg(feature = "online")]
+            Self::Refused { refusal, message, .. } => Self::Refused { refusal, is_indirect: true, message },
+            failure if failure.is_inconclusive() => failure,
+            failure => Self::incomplete(failure),
+        }
     }
 
     /// Puts the name of the thing that failed before the message.
@@ -103,26 +240,87 @@ impl Failure {
         self.map(|message| format!("{what}: {message}"))
     }
 
-    /// Returns the same kind of failure with another message.
+    /// Returns the same cause with another message.
     #[must_use]
-    pub fn map(self, change: impl FnOnce(String) -> String) -> Self {
-        match self {
-            Self::False(message) => Self::False(change(message)),
-            Self::Usage(message) => Self::Usage(change(message)),
-            Self::Unreachable(message) => Self::Unreachable(change(message)),
-            Self::NodeAbsent(message) => Self::NodeAbsent(change(message)),
+    pub fn map(mut self, change: impl FnOnce(String) -> String) -> Self {
+        let message = match &mut self {
+            Self::Io(error) => return Self::Io(error.clone().map_message(change)),
             #[cfg(feature = "online")]
-            Self::Refused { refusal, failure } => failure.map(change).caused_by(*refusal),
-        }
+            Self::Refused { message, .. } => message,
+            Self::Unreachable { message }
+            | Self::ShorterLog { message, .. }
+            | Self::CheckFailed(message)
+            | Self::Fork(message)
+            | Self::Malformed(message)
+            | Self::Rejected(message)
+            | Self::Changed(message)
+            | Self::Withdrawn(message)
+            | Self::Private(message)
+            | Self::StillTrusted(message)
+            | Self::BadResponse(message)
+            | Self::Incomplete(message)
+            | Self::Stale(message)
+            | Self::NotFound(message)
+            | Self::Local(message)
+            | Self::Internal(message)
+            | Self::Passphrase(message)
+            | Self::Unsupported(message)
+            | Self::Usage(message) => message,
+        };
+        *message = change(std::mem::take(message));
+        self
     }
 }
 
 impl From<FileError> for Failure {
     fn from(error: FileError) -> Self {
         match error {
-            FileError::Io(error) => Self::unreachable(error),
-            FileError::TooLarge(message) => Self::False(message),
+            FileError::Io(error) => Self::Io(error),
+            FileError::TooLarge(message) => Self::Malformed(message),
             FileError::Malformed(message) => Self::Usage(message),
+        }
+    }
+}
+
+#[cfg(feature = "online")]
+impl From<Refusal> for Failure {
+    fn from(refusal: Refusal) -> Self {
+        Self::Refused { message: refusal.to_string(), refusal: Box::new(refusal), is_indirect: false }
+    }
+}
+
+#[cfg(feature = "online")]
+impl From<ClientError> for Failure {
+    fn from(error: ClientError) -> Self {
+        match error {
+            ClientError::Address(message) => Self::Usage(message),
+            ClientError::Refused(refusal) => refusal.into(),
+            ClientError::Receipt(message) => Self::CheckFailed(message),
+            ClientError::Nonsense(_) => Self::bad_response(error),
+            ClientError::Tls(_) => Self::local(error),
+            _ => Self::unreachable(error),
+        }
+    }
+}
+
+#[cfg(feature = "online")]
+impl From<KeyFileIoError> for Failure {
+    fn from(error: KeyFileIoError) -> Self {
+        let message = error.to_string();
+        match error {
+            KeyFileIoError::Read { path, error } | KeyFileIoError::Write { path, error } => {
+                Self::io(path, &error, message)
+            }
+            KeyFileIoError::Open { path, .. } => {
+                Self::io(path, &io::ErrorKind::PermissionDenied.into(), message)
+            }
+            KeyFileIoError::Content {
+                error: KeyFileError::PassphraseNeeded | KeyFileError::WrongPassphrase,
+                ..
+            } => Self::Passphrase(message),
+            KeyFileIoError::Content { path, .. } | KeyFileIoError::Encoding { path, .. } => {
+                Self::io(path, &io::ErrorKind::InvalidData.into(), message)
+            }
         }
     }
 }

@@ -50,8 +50,9 @@ pub use source::{
 pub use verifier::Verifier;
 
 #[cfg(feature = "online")]
-pub use jurat_client::Refusal;
+pub use jurat_client::{Refusal, RefusalKind};
 pub use jurat_crypto::{Digest, VerifyingKey, Vkey};
+pub use jurat_os::files::IoError;
 #[cfg(feature = "photos")]
 pub use jurat_photo::Comparison;
 pub use jurat_trust::FederationId;

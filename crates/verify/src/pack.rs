@@ -45,8 +45,8 @@ pub struct Pack {
 impl Verifier {
     /// Opens a ZIP that `jurat pack` or a [`Packer`] wrote, or the directory into which it was unpacked. It works offline.
     ///
-    /// [`Failure::False`] means that the pack is damaged, or lacks a statement about one of its files. Any other failure
-    /// means that this anchor can't check it, as when a policy demands a witness that has not cosigned it.
+    /// A [negative](Failure::is_negative) failure means that the pack is damaged, or lacks a statement about one of its files.
+    /// Any other means that this anchor can't check it, as when a policy demands a witness that has not cosigned it.
     pub fn open_pack(&self, path: impl AsRef<Path>) -> Result<Pack, Failure> {
         let path = path.as_ref();
         Pack::new(path, read(path)?, self.clone())
@@ -64,7 +64,7 @@ impl Verifier {
 impl Pack {
     fn new(root: &Path, contents: Contents, mut verifier: Verifier) -> Result<Self, Failure> {
         let offered = CouncilHistory::from_json(&contents.history)
-            .map_err(|error| Failure::False(format!("its council.json is not valid: {error}")))?;
+            .map_err(|error| Failure::CheckFailed(format!("its council.json is not valid: {error}")))?;
         // The pack's history can only continue the reader's, by steps that the reader's council signed.
         verifier.criteria.anchor.extend(offered)?;
         let recording = completeness::verify(&contents, &verifier.criteria.anchor)?;
@@ -102,5 +102,5 @@ impl fmt::Debug for Pack {
 }
 
 fn read(path: &Path) -> Result<Contents, Failure> {
-    Contents::read(path).map_err(|error| Failure::False(shortened(&error.to_string())))
+    Contents::read(path).map_err(|error| Failure::CheckFailed(shortened(&error.to_string())))
 }

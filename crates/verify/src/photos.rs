@@ -80,7 +80,7 @@ struct NearPhoto {
 }
 
 impl PhotoSearch {
-    /// Reads a copy in JPEG, PNG or WebP. One with too little detail to search by is a [`Failure::False`].
+    /// Reads a copy in JPEG, PNG or WebP. One with too little detail to search by is a [`Failure::Malformed`].
     pub fn of_file(copy: impl AsRef<Path>) -> Result<Self, Failure> {
         Self::of_bytes(&names::shown(copy.as_ref()), &read_picture(copy.as_ref())?)
     }
@@ -88,10 +88,10 @@ impl PhotoSearch {
     /// Like [`of_file`](Self::of_file), for content in memory. The name is only for messages.
     pub fn of_bytes(name: &str, content: &[u8]) -> Result<Self, Failure> {
         let picture =
-            Picture::decode(content).map_err(|error| Failure::Unreachable(format!("{name}: {error}")))?;
+            Picture::decode(content).map_err(|error| Failure::Unsupported(format!("{name}: {error}")))?;
         let photos = Search::new(&picture);
         if photos.is_plain() {
-            return Err(Failure::False(format!(
+            return Err(Failure::Malformed(format!(
                 "{name} has too little detail to search by, which proves nothing"
             )));
         }

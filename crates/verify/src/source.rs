@@ -53,17 +53,7 @@ pub trait Source: Send + Sync + 'static {
     /// Returns the answer to a question that only nodes answer. By default, this calls [`get`](Self::get).
     fn ask(&self, path: &str) -> Result<Vec<u8>, Failure> {
         self.get(path, MAX_ANSWER_BYTES)?
-            .ok_or_else(|| Failure::Unreachable(format!("the source does not answer {path}")))
-    }
-
-    /// Like [`ask`](Self::ask), but a refusal keeps its values even if the application hasn't asked for them.
-    fn ask_exactly(&self, path: &str) -> Result<Vec<u8>, Failure> {
-        self.ask(path)
-    }
-
-    /// Returns a failure in the form that the application has asked for: with its refusal, or without.
-    fn report(&self, failure: Failure) -> Failure {
-        failure
+            .ok_or_else(|| Failure::Unsupported(format!("the source does not answer {path}")))
     }
 
     /// Returns the view of the nodes behind this source. Only a source that wraps a `Location` needs to pass this on.

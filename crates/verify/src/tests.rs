@@ -323,7 +323,7 @@ fn a_watch_resumes_and_believes_no_unproven_erasure() {
         matches!(&seen[2..], [change] if change.starts_with("Change") && change.contains("added")),
         "{seen:?}"
     );
-    assert!(matches!(watch(resumed.position() + 1).poll(drop), Err(Failure::Unreachable(_))));
+    assert!(matches!(watch(resumed.position() + 1).poll(drop), Err(Failure::ShorterLog { .. })));
 }
 
 /// Steps of the newsroom, and of strangers.

@@ -1,8 +1,8 @@
-//! Refusals as the libraries report them: as values to an application that asks, and as a message to any other.
+//! Refusals as the libraries report them: as values, with their status and `Retry-After`.
 
 use std::{fs, time::Duration};
 
-use jurat_attest::{Attester, Claim, Council, Failure, Signer};
+use jurat_attest::{Attester, Claim, Council, Failure, RefusalKind, Signer};
 use jurat_verify::{Anchor, Location, Source as _};
 
 use super::{Conduct, FOUNDER, Front, Scene};
@@ -18,25 +18,24 @@ const WAIT_A_DAY: Values<'static> = (429, "allowance used up", Some(Duration::fr
 
 type Values<'a> = (u16, &'a str, Option<Duration>);
 
-/// Checks the failures of one request, without and with `with_refusals`.
 #[track_caller]
-fn assert_refused([plain, exact]: [Failure; 2], expected: Values<'_>) {
-    let refusal = exact.refusal().unwrap();
+fn assert_refused(failure: &Failure, expected: Values<'_>) {
+    let refusal = failure.refusal().unwrap();
     assert_eq!((refusal.status(), refusal.title(), refusal.retry_after()), expected);
-    assert_eq!(exact.may_pass(), expected.0 == 429);
-    let message = exact.to_string();
-    assert_eq!(plain, if exact.may_pass() { Failure::Unreachable(message) } else { Failure::False(message) });
+    let is_quota = expected.0 == 429;
+    assert_eq!(refusal.kind(), if is_quota { RefusalKind::Quota } else { RefusalKind::UnknownWriter });
+    assert_eq!((failure.may_pass(), failure.is_negative()), (is_quota, !is_quota));
 }
 
 #[test]
-fn a_refusal_has_values_only_for_an_application_that_asks_for_them() {
+fn a_refusal_keeps_its_values() {
     let scene = Scene::new();
     let front = |part, response| Front::start(scene.http(FOUNDER), Conduct::Responding(part, response)).url;
     let anchor = Anchor::parse(scene.http(FOUNDER).get("/api/v1/council").unwrap().text()).unwrap();
-    let attesters = |url: &str| {
+    let attester = |url: &str| {
         let council = Council::new(anchor.clone(), url).unwrap();
         let signer = Signer::open(scene.dir.path().join("desk.key")).unwrap();
-        [council.clone(), council.with_refusals()].map(|council| Attester::new(signer.clone(), council))
+        Attester::new(signer, council)
     };
     let attest_bytes = |desk: Attester| desk.attest_bytes("new", b"new", &Claim::plain()).unwrap_err();
     let attest_file =
@@ -49,18 +48,16 @@ fn a_refusal_has_values_only_for_an_application_that_asks_for_them() {
         ("/checkpoint", THROTTLED, WAIT_A_DAY),
     ] {
         let url = front(part, response);
-        assert_refused(attesters(&url).map(attest_bytes), expected);
-        assert_refused(attesters(&url).map(attest_file), expected);
-        assert_refused(attesters(&url).map(withdraw), expected);
+        assert_refused(&attest_bytes(attester(&url)), expected);
+        assert_refused(&attest_file(attester(&url)), expected);
+        assert_refused(&withdraw(attester(&url)), expected);
     }
-    assert_refused(attesters(&front("wait=receipt", THROTTLED_LINE)).map(attest_file), WAIT_A_DAY);
+    assert_refused(&attest_file(attester(&front("wait=receipt", THROTTLED_LINE))), WAIT_A_DAY);
 
     let location = Location::new(front("/", THROTTLED)).unwrap();
-    let both = || [location.clone(), location.clone().with_refusals()];
-    assert_refused(both().map(|log| log.get("checkpoint", 1000).unwrap_err()), WAIT_A_DAY);
-    assert_refused(both().map(|log| log.ask("api/v1/council").unwrap_err()), WAIT_A_DAY);
-    let ask = |log| jurat_verify::Verifier::new(anchor.clone()).ask(log).failure().unwrap().clone();
-    assert_refused(both().map(ask), WAIT_A_DAY);
+    assert_refused(&location.get("checkpoint", 1000).unwrap_err(), WAIT_A_DAY);
+    assert_refused(&location.ask("api/v1/council").unwrap_err(), WAIT_A_DAY);
+    assert_refused(jurat_verify::Verifier::new(anchor.clone()).ask(location).failure().unwrap(), WAIT_A_DAY);
 }
 
 #[test]

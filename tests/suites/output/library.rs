@@ -66,11 +66,11 @@ fn one_attester_serves_many_threads_in_all_forms_and_loses_no_receipt() {
     assert_eq!(fs::read_to_string(second.receipt).unwrap(), second.logged.receipt);
 
     let published = desk.attest_file(solo.path().join("secret"), &Claim::plain());
-    assert!(matches!(published, Err(Failure::Usage(_))), "{published:?}");
+    assert!(matches!(published, Err(Failure::Private(_))), "{published:?}");
     solo.run("council new other --members 1").success();
     let other = Council::new(Anchor::parse(solo.read("other/genesis.json")).unwrap(), &solo.url).unwrap();
     let misled = Attester::new(Signer::open(solo.path().join("ana.key")).unwrap(), other);
-    assert!(matches!(misled.attest_bytes("a", b"a", &Claim::plain()), Err(Failure::False(_))));
+    assert!(matches!(misled.attest_bytes("a", b"a", &Claim::plain()), Err(Failure::CheckFailed(_))));
     assert_eq!(solo.status()["log_size"], 4);
 }
 
@@ -102,9 +102,9 @@ fn withdrawing_a_file_takes_back_all_its_captions_and_nothing_else() {
         withdrawal.warnings,
         [Warning::OtherStatement(finding.receipt.clone()), Warning::ListedInFolder(manifest)]
     );
-    assert!(matches!(desk.withdraw(&photo, "staged"), Err(Failure::False(_))));
+    assert!(matches!(desk.withdraw(&photo, "staged"), Err(Failure::StillTrusted(_))));
     let again = desk.attest_bytes("photo", b"album/photo", &Claim::caption("the accused"));
-    assert!(matches!(again, Err(Failure::False(_))), "{again:?}");
+    assert!(matches!(again, Err(Failure::Withdrawn(_))), "{again:?}");
     assert_eq!(indexes(&desk.withdraw(solo.path().join("album"), "all").unwrap()), [folder.logged.index]);
 
     let size = solo.status()["log_size"].take();

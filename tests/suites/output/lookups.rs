@@ -117,7 +117,7 @@ impl Flaky {
         };
         match result {
             Ok(()) => 0,
-            Err(Failure::False(_)) => 1,
+            Err(failure) if failure.is_negative() => 1,
             Err(Failure::Usage(_)) => 2,
             Err(_) => 3,
         }

@@ -447,7 +447,7 @@ fn the_library_makes_and_checks_packs() {
     assert!(report.as_of().is_some() && !report.not_asked().contains(&Question::Keys));
     assert!(verdicts.len() == 70 && verdicts.iter().all(|copy| copy.outcome() == Outcome::Disputed));
 
-    assert!(matches!(verifier.verify_pack(solo.path().join("report.txt")), Err(Failure::False(_))));
+    assert!(matches!(verifier.verify_pack(solo.path().join("report.txt")), Err(Failure::CheckFailed(_))));
 }
 
 #[test]

@@ -94,7 +94,7 @@ fn an_admin_finishes_a_retraction_and_spares_a_size_that_was_dropped() {
     desk.run("withdraw first.jurat --reason wrong --key day.key").success();
 
     let day = desk.attester_with("day.key");
-    assert!(matches!(day.retract(desk.at("a.png"), "staged"), Err(Failure::False(_))));
+    assert!(matches!(day.retract(desk.at("a.png"), "staged"), Err(Failure::Rejected(_))));
     assert_eq!(desk.outcome("a-s.png --online"), "trusted");
     desk.refuses("withdraw a.png --colleagues --reason staged --key lab", 1, "a former size");
     assert_eq!(desk.outcome("a-s.png --online"), "withdrawn");
@@ -104,9 +104,9 @@ fn an_admin_finishes_a_retraction_and_spares_a_size_that_was_dropped() {
     fs::remove_file(desk.at("a.png")).unwrap();
     desk.run("withdraw a.png --colleagues --reason staged --key lab").success();
     let routine = Claim::caption("new").routine();
-    assert!(matches!(day.attest_file(desk.at("a-s.png"), &routine), Err(Failure::False(_))));
+    assert!(matches!(day.attest_file(desk.at("a-s.png"), &routine), Err(Failure::Withdrawn(_))));
     let content = fs::read(desk.at("a-s.png")).unwrap();
-    assert!(matches!(day.attest_bytes("a-s.png", &content, &routine), Err(Failure::False(_))));
+    assert!(matches!(day.attest_bytes("a-s.png", &content, &routine), Err(Failure::Withdrawn(_))));
 }
 
 #[test]

@@ -65,8 +65,8 @@ fn only_the_authors_hidden_entries_keep_a_file_out_of_a_run() {
 
     let night = desk.attester_with("night.key");
     let routine = Claim::caption("suspect").routine();
-    assert!(matches!(night.attest_file(desk.at("erased"), &routine), Err(Failure::False(_))));
-    assert!(matches!(night.attest_bytes("erased", b"erased", &routine), Err(Failure::False(_))));
+    assert!(matches!(night.attest_file(desk.at("erased"), &routine), Err(Failure::Withdrawn(_))));
+    assert!(matches!(night.attest_bytes("erased", b"erased", &routine), Err(Failure::Withdrawn(_))));
     desk.refuses("attest store/erased --caption witness --key night.key", 1, "may be withdrawn");
     desk.refuses(
         "attest store/erased --caption witness --vouch-again --key night.key",

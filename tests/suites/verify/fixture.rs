@@ -166,7 +166,7 @@ impl Fixture {
     #[track_caller]
     pub(crate) fn assert_fails(&self, what: &str, check: &str, receipt: &str, policy: &str) -> String {
         let (result, verdict) = self.verify(receipt, policy);
-        assert!(matches!(result, Err(Failure::False(_))), "{what}: {verdict}");
+        assert!(matches!(result, Err(Failure::CheckFailed(_))), "{what}: {verdict}");
         assert_eq!(
             (&verdict["valid"], &verdict["failed"]),
             (&json!(false), &json!(check)),
@@ -179,7 +179,7 @@ impl Fixture {
     #[track_caller]
     pub(crate) fn assert_unchecked(&self, what: &str, check: &str, receipt: &str, policy: &str) -> String {
         let (result, verdict) = self.verify(receipt, policy);
-        assert!(matches!(result, Err(Failure::Unreachable(_))), "{what}: {verdict}");
+        assert!(matches!(result, Err(Failure::Incomplete(_))), "{what}: {verdict}");
         let said = (&verdict["valid"], &verdict["checked"], &verdict["failed"]);
         assert_eq!(said, (&json!(false), &json!(false), &json!(check)), "{what}: {verdict}");
         verdict["reason"].as_str().unwrap().to_owned()

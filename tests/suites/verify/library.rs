@@ -47,7 +47,8 @@ fn a_tree_has_a_verdict_for_each_file_and_a_tally_sums_them_up() {
     for tally in [Tally::strict(), Tally::default()] {
         let (outcomes, result) = verify(tally);
         assert!(
-            outcomes == [Outcome::Trusted, Outcome::Disputed] && matches!(result, Err(Failure::False(_)))
+            outcomes == [Outcome::Trusted, Outcome::Disputed]
+                && matches!(result, Err(Failure::CheckFailed(_)))
         );
     }
 
@@ -56,11 +57,11 @@ fn a_tree_has_a_verdict_for_each_file_and_a_tally_sums_them_up() {
         let (outcomes, result) = verify(tally);
         assert!(
             outcomes == [Outcome::Trusted, Outcome::Unchecked]
-                && matches!(result, Err(Failure::Unreachable(_)))
+                && matches!(result, Err(Failure::Incomplete(_)))
         );
     }
     fs::write(paper.path("dir/a/file"), "changed").unwrap();
-    assert!(matches!(verify(Tally::default()).1, Err(Failure::False(_))));
+    assert!(matches!(verify(Tally::default()).1, Err(Failure::CheckFailed(_))));
 }
 
 #[test]
@@ -154,7 +155,7 @@ fn a_query_lists_statements_and_refuses_another_log() {
     }
     assert_eq!(search(Query::file(Digest::of(b"other")), &paper).unwrap().0, 0);
     let foreign = search(Query::key(desk.vkey()), &Paper::new("log.example/paper", 20));
-    assert!(matches!(foreign, Err(Failure::False(_))), "{foreign:?}");
+    assert!(matches!(foreign, Err(Failure::CheckFailed(_))), "{foreign:?}");
 }
 
 #[test]
@@ -182,8 +183,8 @@ fn a_watch_that_remembers_resumes_and_notices_a_fork_across_a_restart() {
         assert_eq!(poll(&log), Ok(vec![7, 107]));
         log.grow(220);
         assert_eq!([poll(&log), poll(&log)], [Ok(vec![207]), Ok(vec![])]);
-        assert!(matches!(poll(&older), Err(Failure::Unreachable(_))));
-        assert!(matches!(poll(&TiledLog::new(230, "other")), Err(Failure::False(_))));
+        assert!(matches!(poll(&older), Err(Failure::ShorterLog { .. })));
+        assert!(matches!(poll(&TiledLog::new(230, "other")), Err(Failure::Fork(_))));
     }
     let foreign = restart(&TiledLog::new(220, ATTESTED), "other.example", &dir.join("position"));
     assert!(matches!(foreign, Err(Failure::Usage(_))), "{foreign:?}");

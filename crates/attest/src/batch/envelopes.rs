@@ -108,7 +108,8 @@ fn locate(
 /// whose keyid is not a vkey.
 fn read(path: &Path, attestor: Option<&Vkey>) -> Result<Vec<Attestation>, Failure> {
     let content = files::read_text(path, MAX_BYTES, "file of DSSE envelopes")?;
-    let refused = |reason: &dyn std::fmt::Display| Failure::False(format!("{}: {reason}", path.display()));
+    let refused =
+        |reason: &dyn std::fmt::Display| Failure::Malformed(format!("{}: {reason}", path.display()));
     let envelopes = serde_json::Deserializer::from_slice(&content).into_iter::<&RawValue>();
     let mut attestations = Vec::new();
     for (number, envelope) in (1..).zip(envelopes) {

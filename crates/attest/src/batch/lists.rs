@@ -26,7 +26,7 @@ pub(super) fn check(list: &Path, lines: Vec<Line>) -> Vec<Result<Line, RefusedLi
         let Some(file) = at_hand else { return Ok(line) };
         match files::digest(&file) {
             Ok(digest) if digest == line.digest => Ok(line),
-            Ok(_) => Err(RefusedLine::Stale(Failure::False(format!(
+            Ok(_) => Err(RefusedLine::Stale(Failure::Changed(format!(
                 "{}, line {}, is stale: {} has another digest; not attested: write the list again, or move it to its files",
                 names::shown(list),
                 line.number,

@@ -113,7 +113,7 @@ impl Photos {
             let rendition = Selected { file: file.clone(), below: PathBuf::new(), digest: Some(*content) };
             if guard.admit(&rendition)?.is_none() {
                 let file = names::shown(file);
-                return Err(Failure::False(format!(
+                return Err(Failure::Private(format!(
                     "{file} was attested privately, and --public attests it in public; nothing was sent"
                 )));
             }

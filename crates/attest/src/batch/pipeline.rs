@@ -20,7 +20,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_client::Client;
+use jurat_client::{Client, RefusalKind};
 use jurat_log::Attestation;
 use jurat_os::descriptors::lacks_descriptors;
 use jurat_verify::source::Pending;
@@ -35,7 +35,7 @@ use crate::{
     Council, Event, Failure, Signer,
     council::CheckedLog,
     event::Reporter,
-    naming::{self, NO_FREE_TEXT},
+    naming,
     place::{Sent, retain_named},
     standing::{Repetition, Repetitions, retractions::RetractionFilter},
 };
@@ -149,7 +149,7 @@ impl<'a> Pipeline<'a> {
             }
             Some(failure) if all == 1 => Err(failure),
             Some(failure) => {
-                let advice = if failure.may_pass() { ": run the command again" } else { "" };
+                let advice = if failure.is_inconclusive() { ": run the command again" } else { "" };
                 Err(failure.map(|message| {
                     format!("{message}; {} of {all} files got no receipt in this run{advice}", all - saved)
                 }))
@@ -238,13 +238,11 @@ impl<'a> Pipeline<'a> {
 
     /// Awaits an answer even after a failure, since what is logged needs its receipt.
     fn await_answer(&self, OpenRequest { mut files, answer }: OpenRequest) -> Option<Submitted> {
-        let mut lines =
-            answer.wait().flatten().map_err(|failure| self.fail(self.council.report(failure))).ok()?;
-        if lines.text.contains(NO_FREE_TEXT)
-            && self.log.may_refuse_hashes()
+        let mut lines = answer.wait().flatten().map_err(|failure| self.fail(failure)).ok()?;
+        if self.log.may_refuse_hashes()
             && let Err(failure) = self.resend_without_hashes(&mut files, &mut lines)
         {
-            self.fail(self.council.report(failure));
+            self.fail(failure);
         }
         Some(Submitted { files, lines })
     }
@@ -255,7 +253,8 @@ impl<'a> Pipeline<'a> {
         let mut answers = lines_of(&lines.text);
         let mut bare = Vec::new();
         for (place, (prepared, line)) in files.iter().zip(&answers).enumerate() {
-            if serde_json::from_str(line).is_ok_and(|it: LineProblem| it.error.title == NO_FREE_TEXT)
+            if serde_json::from_str(line)
+                .is_ok_and(|it: LineProblem| it.error.kind() == RefusalKind::NoFreeText)
                 && let Some(statement) = naming::without_hash(signer, &prepared.attestation)
             {
                 bare.push((place, statement?));
@@ -355,11 +354,9 @@ async fn post(client: Client, count: usize, body: Vec<u8>, deadline: Duration) -
     let path = "/api/v1/attestations?wait=receipt";
     let start = Instant::now();
     let reply = loop {
-        let reply = client
-            .post_until(path, "application/x-ndjson", body.clone(), |answer| is_settled(answer, count))
-            .await?;
-        // A problem's title is the code of its kind.
-        let is_overloaded = reply.answer.status == 503 && reply.refusal().title() == "overloaded";
+        let request = jurat_client::Request::post(path, "application/x-ndjson", body.clone());
+        let reply = client.send(request.until(&|answer| is_settled(answer, count))).await?;
+        let is_overloaded = reply.status == 503 && reply.refusal().kind() == RefusalKind::Overloaded;
         if !is_overloaded || start.elapsed() >= deadline {
             break reply;
         }
@@ -370,7 +367,7 @@ async fn post(client: Client, count: usize, body: Vec<u8>, deadline: Duration) -
     let text = String::from_utf8(reply.success()?.into()).unwrap_or_default();
     match lines_of(&text).len() {
         lines if lines == count => Ok(Lines { text, retry_after }),
-        lines => Err(Failure::Unreachable(format!("the node answered {lines} of {count} attestations"))),
+        lines => Err(Failure::BadResponse(format!("the node answered {lines} of {count} attestations"))),
     }
 }
 

@@ -120,14 +120,15 @@ fn draft(
         Err(error) => match serde_json::from_str(line) {
             // The other nodes have had their turn at an entry that may pass later.
             Ok(LineProblem { error }) if error.may_pass() => {
-                return Err(council.report(Refusal::new(error, retry_after)).about(&file));
+                return Err(Failure::from(Refusal::new(error, retry_after)).about(&file));
             }
-            Ok(LineProblem { error }) => Err(council.report(Refusal::new(error, None))),
-            Err(_) => Err(Failure::Unreachable(format!("the node's answer makes no sense: {error}"))),
+            Ok(LineProblem { error }) => Err(Failure::from(Refusal::new(error, None))),
+            Err(_) => Err(Failure::BadResponse(format!("the node's answer makes no sense: {error}"))),
         },
     };
     let mut check = |line: LoggedReceipt| {
-        let origin = checker.check(&line, &prepared.attestation).map_err(Failure::False)?.origin().clone();
+        let origin =
+            checker.check(&line, &prepared.attestation).map_err(Failure::CheckFailed)?.origin().clone();
         log.check_receipt(&line).map(|()| (line, origin))
     };
     let mut accepted = answer.and_then(&mut check);

@@ -292,8 +292,8 @@ impl Unsigned<'_> {
         for signed in in_parallel(threads, round, |files| files.into_iter().map(sign).collect()) {
             match signed {
                 Ok(signed) => prepared.extend(signed),
-                Err(failure) if failure.may_pass() => reporter.fail(failure),
-                Err(refusal) if has_photos && matches!(refusal.plain(), Failure::False(_)) => {
+                Err(failure) if failure.is_inconclusive() => reporter.fail(failure),
+                Err(refusal) if has_photos && refusal.is_negative() => {
                     reporter.fail(refusal);
                 }
                 Err(failure) => return Err(failure),
@@ -430,7 +430,7 @@ pub(super) fn place_of(out: &Path, file: &Path) -> Result<Place, Failure> {
 pub(super) fn make_directory(dir: Option<&Path>) -> Result<(), Failure> {
     dir.map_or(Ok(()), fs::create_dir_all).map_err(|error| {
         let dir = dir.unwrap_or(Path::new("")).display();
-        Failure::Unreachable(format!("-o names a directory for the receipts; can't make {dir}: {error}"))
+        Failure::Local(format!("-o names a directory for the receipts; can't make {dir}: {error}"))
     })
 }
 

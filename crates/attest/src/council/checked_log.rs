@@ -132,7 +132,7 @@ impl CheckedLog {
     pub(crate) fn check_receipt(&self, line: &LoggedReceipt) -> Result<(), Failure> {
         let mut proven_size = 0;
         if let Some(anchor) = &self.anchor {
-            let wrong = |error: &dyn Display| Failure::False(format!("{WRONG}: {error}"));
+            let wrong = |error: &dyn Display| Failure::CheckFailed(format!("{WRONG}: {error}"));
             let receipt = Receipt::parse(line.receipt.as_bytes()).map_err(|error| wrong(&error))?;
             let note = Note::parse(receipt.checkpoint().as_bytes()).map_err(|error| wrong(&error))?;
             let (endorsement, _) = anchor.endorse(&note).map_err(|failure| failure.about(&WRONG))?;
@@ -183,10 +183,10 @@ impl CheckedLog {
             };
             self.view.read(open, |_| true)
         });
-        if tree.as_ref().map_err(Failure::clone)?.has_in_history(checkpoint).map_err(Failure::Unreachable)? {
+        if tree.as_ref().map_err(Failure::clone)?.has_in_history(checkpoint).map_err(Failure::Incomplete)? {
             return Ok(());
         }
-        Err(Failure::False("the council's log doesn't have it; ask another member".into()))
+        Err(Failure::CheckFailed("the council's log doesn't have it; ask another member".into()))
     }
 }
 

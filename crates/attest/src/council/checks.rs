@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-use jurat_client::Client;
+use jurat_client::{Client, Request};
 use jurat_council::{CouncilHistory, policy_for_epoch};
 use jurat_log::{Checkpoint, EndorsementError, Note, Policy, TreeSize};
 use jurat_verify::source::{Candidate, View};
@@ -41,7 +41,7 @@ pub(super) async fn check_log(view: &View) -> Result<u64, Failure> {
     };
     // An old copy of the founder's node would log the entry on a fork. A member that lags behind a change catches up.
     if solo_size(anchor).is_some_and(|solo| size < solo) {
-        return Err(Failure::Unreachable(format!(
+        return Err(Failure::Stale(format!(
             "{client} shows the log only from before its council took over: ask another member; nothing was sent"
         )));
     }
@@ -75,25 +75,25 @@ fn remember(node: &Candidate, note: Note) -> u64 {
 
 /// Returns the size of a log on the node's word. If the node doesn't tell, any entry may be an old one.
 async fn size_of_log(client: &Client, node: &Candidate) -> Result<u64, Failure> {
-    let reply = client.get_reply(CERTIFIED).await?;
-    match reply.answer.status.as_u16() {
+    let reply = client.send(Request::get(CERTIFIED)).await?;
+    match reply.status.as_u16() {
         404 => Ok(0),
         // The client has waited as long as it may, and a submission would only do so again.
         429 | 503 => Err(reply.refusal().into()),
-        _ => Ok(Note::parse(&reply.answer.body).map_or(u64::MAX, |note| remember(node, note))),
+        _ => Ok(Note::parse(&reply.body).map_or(u64::MAX, |note| remember(node, note))),
     }
 }
 
 /// Fetches the history from a node. Each step is verified; the genesis is taken on the node's word.
 pub async fn fetch_history(client: &Client) -> Result<CouncilHistory, Failure> {
-    let body = client.get_reply("/api/v1/council").await?.success()?;
+    let body = client.get("/api/v1/council").await?;
     CouncilHistory::from_json(&body)
-        .map_err(|error| Failure::False(format!("the node's council history is not valid: {error}")))
+        .map_err(|error| Failure::CheckFailed(format!("the node's council history is not valid: {error}")))
 }
 
 async fn fetch_checkpoint(client: &Client, path: &str) -> Result<Option<Note>, Failure> {
-    let reply = client.get_reply(path).await?;
-    if reply.answer.status == 404 {
+    let reply = client.send(Request::get(path)).await?;
+    if reply.status == 404 {
         return Ok(None);
     }
     Note::parse(&reply.success()?).map(Some).map_err(|error| wrong_log(&error))
@@ -136,5 +136,5 @@ fn begins_next_epoch(policy: &Policy, history: &CouncilHistory, note: &Note, siz
 }
 
 fn wrong_log(error: &dyn Display) -> Failure {
-    Failure::False(format!("the node's log does not satisfy the policy: {error}; nothing was sent"))
+    Failure::CheckFailed(format!("the node's log does not satisfy the policy: {error}; nothing was sent"))
 }

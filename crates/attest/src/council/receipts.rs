@@ -85,10 +85,7 @@ impl Council {
             }
             if !self.deadline.pause() {
                 anchor.remember_receipt(&note);
-                return Err(Failure::Unreachable(format!(
-                    "not attested: {}",
-                    shorter_log(later.size(), proven)
-                )));
+                return Err(shorter_log(later.size(), proven).about(&"not attested"));
             }
         }
     }

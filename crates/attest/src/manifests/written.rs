@@ -114,8 +114,9 @@ impl Written {
         if !self.vouches_again {
             inquiry.demand_entries(self.public.iter().filter_map(Public::first).collect())?;
         }
-        let explain =
-            |failure: Failure| if failure.may_pass() { unknown_past(&self.root, &failure) } else { failure };
+        let explain = |failure: Failure| {
+            if failure.is_inconclusive() { unknown_past(&self.root, &failure) } else { failure }
+        };
         let retractions = self.retractions(inquiry).map_err(explain)?;
         let is_open = |it: &&Public| {
             !self.vouches_again && matches!(retractions.get(&it.digest), Some(Retraction::Unknown(_)))

@@ -72,7 +72,7 @@ impl EarlierPhotos {
             }
         }
         if has_sizes {
-            return Err(Failure::Unreachable(format!(
+            return Err(Failure::Incomplete(format!(
                 "{} is a photo in several sizes, and only the log can tell whether they still stand: try again with a \
                  node, or name them with --photo and --rendition",
                 shown(file)

@@ -25,7 +25,7 @@ pub fn check_receipt_place(path: &Path) -> Result<(), Failure> {
     }
     Trials::default().reserve(directory_of(&place), &[ROOM_FOR_CHECKPOINT]).map_err(|error| {
         let (path, error) = (path.display(), files::cause(&error));
-        Failure::Unreachable(format!("can't write the receipt {path}: {error}; nothing was sent"))
+        Failure::Local(format!("can't write the receipt {path}: {error}; nothing was sent"))
     })
 }
 

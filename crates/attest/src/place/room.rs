@@ -58,10 +58,14 @@ impl Place {
                 .map_err(|error| no_place(&path, &error, sent))?
             {
                 Occupant::Other if self.is_named => {
-                    return Err(Failure::Unreachable(format!(
-                        "{} is there already, and not a receipt of this; choose another place",
-                        path.display()
-                    )));
+                    return Err(Failure::io(
+                        &path,
+                        &ErrorKind::AlreadyExists.into(),
+                        format!(
+                            "{} is there already, and not a receipt of this; choose another place",
+                            path.display()
+                        ),
+                    ));
                 }
                 Occupant::Other => {}
                 Occupant::Same(_) => return Ok(()),
@@ -126,7 +130,7 @@ pub(crate) fn retain_writable(prepared: &mut Vec<Prepared>, sent: Sent, mut fail
     directories.retain(|dir, lengths| {
         let unwritable = |error| {
             let (dir, error) = (dir.display(), files::cause(&error));
-            failed(Failure::Unreachable(format!(
+            failed(Failure::Local(format!(
                 "can't write receipts to {dir}: {error}; {sent}; -o names another place"
             )));
         };
@@ -253,5 +257,5 @@ fn free_inodes(dir: &Path) -> usize {
 
 fn no_place(path: &Path, error: &io::Error, sent: Sent) -> Failure {
     let (path, error) = (path.display(), files::cause(error));
-    Failure::Unreachable(format!("can't write the receipt {path}: {error}; {sent}; -o names another place"))
+    Failure::Local(format!("can't write the receipt {path}: {error}; {sent}; -o names another place"))
 }

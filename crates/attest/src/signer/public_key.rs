@@ -1,6 +1,6 @@
 //! Public keys in the formats of other programs: PEM, OpenSSH, minisign, hex, base64 or 32 bare bytes.
 
-use std::{ffi::OsStr, path::Path};
+use std::{ffi::OsStr, io::ErrorKind, path::Path};
 
 use data_encoding::{BASE64, HEXLOWER_PERMISSIVE};
 use jurat_crypto::{KeyName, SecretKey, SignatureType, VerifyingKey, Vkey, is_secret};
@@ -62,7 +62,7 @@ impl PublicKey {
     pub(super) fn refuse_other_type(path: &Path) -> Result<(), Failure> {
         match files::read_content(path, MAX_BYTES, "public key").map(|content| Self::parse(&content)) {
             Ok(Err(reason @ Refusal::OtherType(_))) => {
-                Err(Failure::unreachable(refusal(path, reason).message()))
+                Err(Failure::io(path, &ErrorKind::InvalidData.into(), refusal(path, reason).to_string()))
             }
             _ => Ok(()),
         }
@@ -220,7 +220,7 @@ const NO_KEY: Refusal =
     Refusal::Malformed("this is not a public key: known are PEM, OpenSSH, minisign, vkey, hex and base64");
 
 fn refusal(path: &Path, reason: Refusal) -> Failure {
-    Failure::False(format!("{}: {reason}", path.display()))
+    Failure::Malformed(format!("{}: {reason}", path.display()))
 }
 
 pub(super) fn unnamed() -> Failure {

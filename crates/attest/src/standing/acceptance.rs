@@ -22,7 +22,7 @@ impl NodeLog {
         trust: &Trust,
     ) -> Result<NodeAnswer<bool>, Failure> {
         let Some(anchor) = &self.anchor else {
-            return Err(Failure::unreachable("the node has failed to show the council's history"));
+            return Err(Failure::Incomplete("the node has failed to show the council's history".into()));
         };
         let receipt = files::read_content(&entry.receipt, MAX_RECEIPT_BYTES, "receipt").unwrap_or_default();
         let verdict = Verifier::new(anchor.clone()).verify_digest("", digest, &receipt);

@@ -78,13 +78,10 @@ fn demand_answer(file: &Path, past: &Result<Past, Failure>, reader: &Reader) -> 
 
 pub(crate) fn unknown_past(file: &Path, outage: &Failure) -> Failure {
     let file = names::shown(file);
-    let failure = Failure::Unreachable(format!(
-        "not attested: can't look up whether {file} was withdrawn: {outage}; try again"
-    ));
-    match outage.refusal() {
-        Some(refusal) => failure.caused_by(refusal.clone()),
-        None => failure,
-    }
+    let outage = outage.clone().into_inconclusive();
+    outage.map(|outage| {
+        format!("not attested: can't look up whether {file} was withdrawn: {outage}; try again")
+    })
 }
 
 /// Fails for a new statement about a file that was attested before, since a gap may hide its withdrawal or its other sizes.
@@ -105,11 +102,11 @@ pub(super) fn demand_no_evidence(
 
 /// Returns the gap of a [`Retraction::Unshown`](super::contents::Retraction::Unshown).
 pub(crate) fn no_lookups() -> Failure {
-    Failure::unreachable("it offers no look-ups")
+    Failure::Unsupported("it offers no look-ups".into())
 }
 
 pub(crate) fn unshown_past(file: &Path, gap: &Failure) -> Failure {
-    Failure::Unreachable(format!(
+    Failure::Incomplete(format!(
         "not attested: {} was attested before, and the node doesn't show what became of that: {gap}; ask another node, or \
          attest it alone with --vouch-again",
         names::shown(file)

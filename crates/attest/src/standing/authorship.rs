@@ -183,8 +183,8 @@ impl NodeLog {
 
     fn holder_of(&self, key: &VerifyingKey) -> Result<Option<FederationId>, Failure> {
         let record = self.lookup.key(key);
-        let record =
-            record.ok_or_else(|| Failure::unreachable("the node can't say whose a key is: ask a member"))?;
+        let record = record
+            .ok_or_else(|| Failure::Incomplete("the node can't say whose a key is: ask a member".into()))?;
         Ok(record.answer.federation.map(|federation| federation.id))
     }
 
@@ -322,7 +322,7 @@ impl NodeLog {
         let Found { index, attestation, .. } = found;
         let withdrawal = self.lookup.withdrawal(attestation);
         if withdrawal.status == WithdrawalStatus::Unknown {
-            self.note_open_withdrawal(attestation, Failure::Unreachable(withdrawal.describe()), gaps);
+            self.note_open_withdrawal(attestation, Failure::Incomplete(withdrawal.describe()), gaps);
             // That has repeated any request that failed, and may have found the withdrawal.
             return if self.is_withdrawn(attestation) {
                 AuthoredStatus::Withdrawn

@@ -86,7 +86,7 @@ impl Gaps {
     /// Notes that only the node says whose a key is. It could pass off a colleague's correction or withdrawal as a stranger's.
     pub(super) fn note_missed_record(&mut self) {
         self.outage
-            .get_or_insert_with(|| Failure::unreachable("the node has failed to prove whose a key is"));
+            .get_or_insert_with(|| Failure::Incomplete("the node has failed to prove whose a key is".into()));
     }
 }
 
@@ -112,7 +112,7 @@ impl NodeLog {
 
     /// Fails if the checkpoint is so old that the node may be holding back a withdrawal or a correction.
     pub(super) fn check_age(&self) -> Result<(), Failure> {
-        self.lookup.present_staleness().map_or(Ok(()), |reason| Err(Failure::Unreachable(reason)))
+        self.lookup.present_staleness().map_or(Ok(()), |reason| Err(Failure::Stale(reason)))
     }
 
     /// Returns true if the log ends with a change of the council, which too few present members have dated. Earlier releases
@@ -142,6 +142,6 @@ pub(super) fn offers_lookups(node: &Candidate) -> bool {
 
 /// Returns false if a server refuses a route for good. One that fails in any other way may recover.
 pub(super) fn serves(source: &dyn Source, route: &str) -> bool {
-    let Err(failure) = source.ask_exactly(route) else { return true };
+    let Err(failure) = source.ask(route) else { return true };
     failure.refusal().is_none_or(|refusal| !NOT_SERVED.contains(&refusal.status()))
 }

@@ -26,7 +26,7 @@ impl Effect {
         match reader.settle(|log| log.effect_of(replaced, signer)) {
             // The look-up of the present content reports such a log.
             Err(_) if !reader.offers_lookups() => Ok(Self::None),
-            Err(outage) => Err(Failure::Unreachable(format!(
+            Err(outage) => Err(Failure::Incomplete(format!(
                 "not attested: can't look up whether the earlier content of {} was withdrawn: {outage}; try again",
                 names::shown(&replaced.file)
             ))),

@@ -121,7 +121,7 @@ impl Past {
             }
         }
         let Some((index, failure)) = outage else { return Ok(None) };
-        Err(Failure::Unreachable(format!(
+        Err(Failure::Incomplete(format!(
             "not attested: can't look up whether entry {index} about {} is older than the theft of its key: {failure}; try \
              again, or {WAYS_OUT}",
             names::shown(file)

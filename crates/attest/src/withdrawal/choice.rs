@@ -423,7 +423,7 @@ impl Chooser<'_> {
 
     pub(super) fn nothing_about(&self, what: &str, warnings: &[Warning]) -> Failure {
         let notes: String = warnings.iter().map(|warning| format!("; {warning}")).collect();
-        Failure::Unreachable(format!(
+        Failure::NotFound(format!(
             "found no plain statement of {} about {what} in {}: name the receipt of any other statement{notes}",
             self.own.name(),
             self.log.origin()

@@ -2,6 +2,7 @@
 
 use std::{
     collections::BTreeSet,
+    io::ErrorKind,
     path::{Path, PathBuf},
     rc::Rc,
 };
@@ -72,7 +73,7 @@ impl Named {
                 Some(above) => format!("withdraw all of {}, which has one", names::shown(&above.folder)),
                 None => "name that receipt, or its files".into(),
             };
-            return Err(Failure::Unreachable(format!(
+            return Err(Failure::NotFound(format!(
                 "{} is a folder, and has no manifest with a receipt beside it: {advice}",
                 names::shown(path)
             )));
@@ -174,8 +175,13 @@ impl HeldReceipt {
     }
 
     pub(super) fn of_bytes(path: &Path, bytes: Vec<u8>) -> Result<Self, Failure> {
-        let unreadable =
-            || Failure::Unreachable(format!("{} is not the receipt of an attestation", names::shown(path)));
+        let unreadable = || {
+            Failure::io(
+                path,
+                &ErrorKind::InvalidData.into(),
+                format!("{} is not the receipt of an attestation", names::shown(path)),
+            )
+        };
         let bytes = restore_signed(bytes, is_receipt);
         let receipt = Receipt::parse(&bytes).map_err(|_| unreadable())?;
         let attestation = Attestation::from_envelope(receipt.extra()).map_err(|_| unreadable())?;

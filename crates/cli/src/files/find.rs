@@ -255,29 +255,27 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
         return Ok(());
     }
     if has_gap {
-        return Err(Failure::Unreachable(
-            "a withheld entry may match; search another copy of the log".into(),
-        ));
+        return Err(Failure::Incomplete("a withheld entry may match; search another copy of the log".into()));
     }
 
     output.complain_of(advice_on_copy(Path::new(&arguments.what)));
     let has_range = arguments.since.is_some() || arguments.until.is_some();
     Err(match what {
-        Term::Attestor(_) if is_proven => Failure::False("nothing found for this key".into()),
+        Term::Attestor(_) if is_proven => Failure::CheckFailed("nothing found for this key".into()),
         Term::Attestor(_) if lacks_only_date => {
-            Failure::False("nothing found for this key, which proves nothing, since the checkpoint has no date".into())
+            Failure::CheckFailed("nothing found for this key, which proves nothing, since the checkpoint has no date".into())
         }
-        Term::Attestor(_) if has_range => Failure::False(
+        Term::Attestor(_) if has_range => Failure::CheckFailed(
             "nothing found in this period, which proves nothing; a search without --since and --until is proven complete"
                 .into(),
         ),
-        Term::Attestor(_) => Failure::Unreachable(
+        Term::Attestor(_) => Failure::Incomplete(
             "can't tell whether this key has signed anything: the search is not proven complete; try another node, or a \
              newer copy of the log"
                 .into(),
         ),
         // The source may have left something out.
-        Term::File(_) => Failure::False(format!(
+        Term::File(_) => Failure::CheckFailed(format!(
             "nothing found, which proves nothing; add '--prove -o FILE' to get a proof from a node; {NOT_DISCOVERED}"
         )),
     })
@@ -331,7 +329,7 @@ fn prove(
     });
     match staleness {
         Some(reason) if proven.first_index.is_none() => {
-            Err(Failure::Unreachable(format!("{reason}; check the clock, or try another node")))
+            Err(Failure::Stale(format!("{reason}; check the clock, or try another node")))
         }
         staleness => {
             output.complain_of(staleness);

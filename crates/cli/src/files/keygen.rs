@@ -62,8 +62,7 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         new_passphrase::or_ask(arguments.passphrase.read()?)?
     };
     let (secret, vkey) = generate(name.clone())?;
-    key_file::write(&path, &secret, passphrase.as_ref().map(|p| p.as_slice()))
-        .map_err(Failure::unreachable)?;
+    key_file::write(&path, &secret, passphrase.as_ref().map(|p| p.as_slice())).map_err(Failure::from)?;
     let made = Made { name: name.to_string(), vkey: vkey.to_string(), key: path };
     output.document(&made, || made.vkey.clone());
     if !output.is_json() {
@@ -80,7 +79,7 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 /// Generates a key with its vkey.
 pub(crate) fn generate(name: KeyName) -> Result<(SecretKey, Vkey), Failure> {
     let mut seed = Zeroizing::new([0; 32]);
-    key_file::fill(&mut *seed).map_err(Failure::unreachable)?;
+    key_file::fill(&mut *seed).map_err(Failure::local)?;
     let key = SigningKey::from_seed(&seed);
     let kind = SignatureType::Ed25519;
     let vkey = Vkey::new(name.clone(), kind, key.verifying_key());

@@ -1,6 +1,7 @@
 //! `jurat pack`
 
 use std::{
+    io::ErrorKind,
     path::{Path, PathBuf},
     sync::OnceLock,
 };
@@ -72,7 +73,11 @@ struct Written<'a> {
 pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let Arguments { node, out, .. } = arguments;
     let taken = || {
-        Failure::Unreachable(format!("{} is there already: choose another place with -o", names::shown(out)))
+        Failure::io(
+            out,
+            &ErrorKind::AlreadyExists.into(),
+            format!("{} is there already: choose another place with -o", names::shown(out)),
+        )
     };
     if out.exists() {
         return Err(taken());
@@ -90,7 +95,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     check_network(&history, node.as_ref(), arguments.network)?;
     let anchor = anchor.unwrap_or_else(|| history.clone().into());
     if anchor.history().is_some_and(|known| known.genesis().network() != history.genesis().network()) {
-        return Err(Failure::False("the node belongs to another network than --council".into()));
+        return Err(Failure::Rejected("the node belongs to another network than --council".into()));
     }
 
     let packer = Packer::new(anchor).recognise_keys(holds_key);
@@ -126,12 +131,12 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     output.complain_of(draft.bad_news().iter().map(|news| format!("readers will be told of {news}")));
 
     if !scope.is_complete() {
-        return Err(Failure::Unreachable(
+        return Err(Failure::Incomplete(
             "the node withholds entries, so readers can't check this pack: use another node".into(),
         ));
     }
     if !draft.has_statements_of_all() {
-        return Err(Failure::Unreachable("readers can't check every file in this pack".into()));
+        return Err(Failure::Incomplete("readers can't check every file in this pack".into()));
     }
     Ok(())
 }
@@ -160,12 +165,12 @@ fn collect(
 
     draft.map_err(|error| match error {
         PackError::Failed(failure) => failure,
-        PackError::NotValid { .. } => Failure::False(format!(
+        PackError::NotValid { .. } => Failure::CheckFailed(format!(
             "{error}; attest it, leave it out, or give --receipts if it was attested with -o, and --node if in another log"
         )),
         PackError::Private { .. } => Failure::Usage(format!("{error}: add --public if you trust the node")),
-        PackError::NoManifest(_) => Failure::False(format!("{error}; 'jurat verify' says why")),
-        PackError::SecretKey(_) => Failure::False(format!("{error}: attest its folder again with --exclude")),
-        _ => Failure::False(error.to_string()),
+        PackError::NoManifest(_) => Failure::CheckFailed(format!("{error}; 'jurat verify' says why")),
+        PackError::SecretKey(_) => Failure::Rejected(format!("{error}: attest its folder again with --exclude")),
+        _ => Failure::CheckFailed(error.to_string()),
     })
 }

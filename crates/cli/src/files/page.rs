@@ -144,7 +144,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     if let Some(lookup) = &lookup {
         // The page would show these keys as today's, for as long as it is in use.
         if let Some(reason) = lookup.superseded {
-            return Err(Failure::Unreachable(reason.into()));
+            return Err(Failure::Stale(reason.into()));
         }
         warn_if_stale(lookup, output);
     }
@@ -255,7 +255,7 @@ fn pin_federation(
     let Some((lookup, replayed)) = lookup.zip(lookup.and_then(Lookup::replayed)) else {
         return Err(Failure::Usage("--federation needs --registry, a URL as --lookup, or a node of this log that 'jurat use' remembers".into()));
     };
-    let unknown = |error: Rejection| Failure::False(error.to_string());
+    let unknown = |error: Rejection| Failure::Rejected(error.to_string());
     let federation = replayed.registry.voucher(id).map_err(unknown)?;
     let pin = |key| {
         let term = replayed.term(&key);
@@ -287,7 +287,7 @@ fn strong(policy: &Policy) -> Result<&Policy, Failure> {
         policy.council_weakness().map(|weakness| weakness.to_string())
     };
     match weakness {
-        Some(weakness) => Err(Failure::False(format!("no receipt holds under this policy: {weakness}"))),
+        Some(weakness) => Err(Failure::Rejected(format!("no receipt holds under this policy: {weakness}"))),
         None => Ok(policy),
     }
 }

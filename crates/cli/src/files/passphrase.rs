@@ -57,7 +57,7 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let exposure =
         key_file::read_text(&key, 0).err().filter(|error| matches!(error, KeyFileIoError::Open { .. }));
     if let Some(exposure) = exposure.as_ref().filter(|_| arguments.remove) {
-        return Err(Failure::unreachable(exposure));
+        return Err(Failure::local(exposure));
     }
     let old = arguments.passphrase.read_for(&key)?;
     let secret = text.open(old.as_deref().map(Vec::as_slice))?;

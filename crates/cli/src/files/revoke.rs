@@ -38,7 +38,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     let Arguments { stolen_since, ask } = arguments;
     let signer = ask.only_key()?;
     match (ask.require_fourth_rules(context, "a key's revocation of itself"), ask.client(context)?) {
-        (Err(Failure::False(reason)), _) if ask.sign_only.is_some() => output.complain(&reason),
+        (Err(Failure::Rejected(reason)), _) if ask.sign_only.is_some() => output.complain(&reason),
         (Err(failure), _) => return Err(failure),
         (Ok(()), Some(client)) if ask.sign_only.is_none() => {
             check_consequences(&OpenRegistry::Node(client), &signer.verifying_key(), output)?;
@@ -47,7 +47,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     }
 
     let operation = Operation::self_revocation_of(signer.vkey()?, *stolen_since);
-    ask.sign_and_deliver(context, operation.map_err(Failure::unreachable)?, &signer, output)
+    ask.sign_and_deliver(context, operation.map_err(Failure::internal)?, &signer, output)
 }
 
 /// Names a successor that stays in use, and refuses to lock a federation's admins out by accident.
@@ -63,7 +63,7 @@ fn check_consequences(registry: &OpenRegistry, key: &VerifyingKey, output: Outpu
 
     let FederationShown { admin_keys, threshold, .. } = registry.ask(&Query::Federation(id.clone()))?.answer;
     if admin_keys.contains(&shown.key) && admin_keys.len() <= threshold.into() {
-        return Err(Failure::False(format!(
+        return Err(Failure::Rejected(format!(
             "{id} can't sign anything without this admin key: add another one first ('jurat federation add-keys'), \
              or revoke it anyway with --sign-only FILE and 'jurat operation submit FILE'"
         )));

@@ -238,7 +238,7 @@ fn pin(
     let mut networks = sources.iter().map(|source| source.history.genesis().network());
     let Some(network) = networks.next() else { return Ok(None) };
     if let Some(other) = networks.find(|other| *other != network) {
-        return Err(Failure::False(format!(
+        return Err(Failure::Rejected(format!(
             "the sources belong to different networks: {network} and {other}"
         )));
     }
@@ -253,7 +253,7 @@ fn pin(
         let ours = network_of(&known.pins[0])
             .map_err(|failure| failure.map(|reason| format!("{reason}; {advice}")))?;
         if let Some(ours) = ours {
-            return Err(Failure::False(format!("you have pinned another network, {ours}: {advice}")));
+            return Err(Failure::Rejected(format!("you have pinned another network, {ours}: {advice}")));
         }
     }
 

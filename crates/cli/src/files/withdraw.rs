@@ -223,8 +223,8 @@ fn withdraw_all(
     let summary = format!("{} of {} files were not fully withdrawn", failures.len(), paths.len());
     match failures.as_slice() {
         [] => Ok(()),
-        all if all.iter().all(Failure::may_pass) => Err(Failure::Unreachable(summary)),
-        _ => Err(Failure::False(summary)),
+        all if all.iter().all(Failure::is_inconclusive) => Err(Failure::Incomplete(summary)),
+        _ => Err(Failure::Rejected(summary)),
     }
 }
 

@@ -234,7 +234,7 @@ fn read(file: &Path) -> Result<Read, Failure> {
 }
 
 fn proves(file: &Path, what: &str, error: &dyn std::fmt::Display) -> Failure {
-    Failure::False(format!("{} proves {what}: {error}", names::shown(file)))
+    Failure::CheckFailed(format!("{} proves {what}: {error}", names::shown(file)))
 }
 
 fn make(arguments: &MakeArguments, output: Output) -> Result<(), Failure> {
@@ -246,12 +246,12 @@ fn make(arguments: &MakeArguments, output: Output) -> Result<(), Failure> {
     if let (Ok(one), Ok(other)) = (size(&first), size(&second))
         && one != other
     {
-        return Err(Failure::False(format!(
+        return Err(Failure::Rejected(format!(
             "the checkpoints have different sizes, {one} and {other}: give two of one size"
         )));
     }
     let evidence =
-        ForkEvidence::same_size(first, second).map_err(|error| Failure::False(error.to_string()))?;
+        ForkEvidence::same_size(first, second).map_err(|error| Failure::CheckFailed(error.to_string()))?;
     let is_one = |there: &[u8]| ForkEvidence::parse(there).is_ok();
     files::write_result(&arguments.out, evidence.to_string().as_bytes(), "evidence of a fork", is_one)?;
     output.say(&format!(

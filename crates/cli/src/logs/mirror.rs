@@ -137,7 +137,7 @@ impl OutgoingArguments {
         if self.roots.is_some() {
             outgoing.roots.clone_from(&self.roots);
         }
-        Outgoing::new(&outgoing, config.timeout()).map_err(Failure::unreachable)
+        Outgoing::new(&outgoing, config.timeout()).map_err(Failure::local)
     }
 }
 
@@ -208,8 +208,8 @@ pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
             // A directory may have been made for a mirror that has no logs yet.
             let root =
                 if arguments.dir.is_dir() { root(&arguments.dir) } else { known_root(&arguments.dir) }?;
-            for log in mirror_dir(&root).logs().map_err(Failure::unreachable)? {
-                show(&root, &log.map_err(Failure::unreachable)?, output)?;
+            for log in mirror_dir(&root).logs().map_err(Failure::local)? {
+                show(&root, &log.map_err(Failure::local)?, output)?;
             }
             Ok(())
         }
@@ -217,8 +217,8 @@ pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
             let origin =
                 Origin::new(&*arguments.origin).map_err(|error| Failure::Usage(error.to_string()))?;
             let dir = mirror_dir(&root(&arguments.dir)?);
-            let Some(copy) = dir.remove(&origin).map_err(Failure::unreachable)? else {
-                return Err(Failure::False(format!("{origin} is not mirrored")));
+            let Some(copy) = dir.remove(&origin).map_err(Failure::local)? else {
+                return Err(Failure::Rejected(format!("{origin} is not mirrored")));
             };
             output.say(&format!("{origin}: not mirrored any more; its copy is in {}", names::shown(&copy)));
             Ok(())
@@ -243,7 +243,7 @@ fn known_root(dir: &Path) -> Result<PathBuf, Failure> {
     if NodeDir::exists(dir) || root.try_exists().unwrap_or(true) {
         return Ok(root);
     }
-    Err(Failure::Unreachable(format!(
+    Err(Failure::NotFound(format!(
         "{} is neither a node's directory nor a mirror's: 'jurat mirror add' makes one",
         names::shown(dir)
     )))
@@ -259,17 +259,19 @@ fn add(arguments: &AddArguments, output: Output) -> Result<(), Failure> {
     let (log, council) = chosen_log(&arguments.rules, &arguments.sources)?;
     if NodeDir::exists(&arguments.dir) {
         let config = NodeDir::in_force(&arguments.dir)?.config;
-        if config.own_log().map_err(Failure::unreachable)?.as_ref() == Some(log.origin()) {
+        if config.own_log().map_err(Failure::local)?.as_ref() == Some(log.origin()) {
             return Err(Failure::Usage(
                 "this is the log that the node itself keeps, so it needs no mirror".into(),
             ));
         }
     }
     let dir = mirror_dir(&root);
-    let logs = dir.logs().map_err(Failure::unreachable)?;
+    let logs = dir.logs().map_err(Failure::local)?;
     let others = logs.iter().flatten().filter(|other| other.origin() != log.origin());
     if others.count() >= MAX_MIRRORS {
-        return Err(Failure::False(format!("{MAX_MIRRORS} logs are mirrored already, which is the maximum")));
+        return Err(Failure::Rejected(format!(
+            "{MAX_MIRRORS} logs are mirrored already, which is the maximum"
+        )));
     }
     let known = council_of(&dir, log.origin())?;
     let council = match (council, known) {
@@ -280,9 +282,9 @@ fn add(arguments: &AddArguments, output: Output) -> Result<(), Failure> {
         (told, _) => told,
     };
     let history = council.map_or_default(|council| council.to_json());
-    dir.add(&log, history.as_bytes()).map_err(Failure::unreachable)?;
+    dir.add(&log, history.as_bytes()).map_err(Failure::local)?;
     if arguments.keep_erased {
-        dir.keep_erased(log.origin()).map_err(Failure::unreachable)?;
+        dir.keep_erased(log.origin()).map_err(Failure::local)?;
     }
     if let Some(former) = logs.iter().flatten().find(|other| other.origin() == log.origin())
         && let Err(error) = (LogPeers { dir: &dir, log: &log }).drop_replaced(former.sources())
@@ -314,7 +316,7 @@ pub(crate) fn chosen_log(
     if let (None, Some(weakness), Some(path)) =
         (&council, policy.council_weakness(), named.or(rules.policy.as_deref()))
     {
-        return Err(Failure::False(format!(
+        return Err(Failure::Rejected(format!(
             "{}: {weakness}; such a policy accepts a fork",
             names::shown(path)
         )));
@@ -332,7 +334,7 @@ pub(crate) fn chosen_log(
 
 /// Returns the council whose history is kept with a log.
 fn council_of(dir: &MirrorDir, origin: &Origin) -> Result<Option<CouncilHistory>, Failure> {
-    let history = dir.council(&Digest::of(origin.as_str().as_bytes())).map_err(Failure::unreachable)?;
+    let history = dir.council(&Digest::of(origin.as_str().as_bytes())).map_err(Failure::local)?;
     // The mirroring process reports a damaged history. Here it counts as missing.
     Ok(history.and_then(|json| CouncilHistory::from_kept_json(&json).ok()))
 }
@@ -350,7 +352,7 @@ fn absolute(sources: &[String], policy: &Policy) -> Result<Vec<String>, Failure>
             Ok(source.trim_end_matches('/').to_owned())
         }
         Ok(Source::Directory(path)) => {
-            let path = std::path::absolute(path).map_err(Failure::unreachable)?;
+            let path = std::path::absolute(path).map_err(Failure::local)?;
             path.into_os_string()
                 .into_string()
                 .map_err(|_| Failure::Usage(format!("{source:?} is not UTF-8")))
@@ -387,7 +389,7 @@ fn sync(arguments: &SyncArguments, output: Output) -> Result<(), Failure> {
     let root = known_root(&arguments.dir)?;
     let say = move |what: String| output.complain(&what);
     let logs = crate::runtime()?.block_on(jurat_server::sync_mirrors(root.clone(), &config, outgoing, say));
-    let logs = logs.map_err(Failure::unreachable)?;
+    let logs = logs.map_err(Failure::local)?;
     for log in &logs {
         let first_entry = log.log_size.and_then(|size| first_entry(&root, &log.origin, size));
         let synced = Synced { log, first_entry, unchanged_since: unchanged_since(&root, &log.origin) };
@@ -398,7 +400,7 @@ fn sync(arguments: &SyncArguments, output: Output) -> Result<(), Failure> {
         });
     }
     if let Some(log) = logs.iter().find(|log| log.forks > 0) {
-        return Err(Failure::False(format!(
+        return Err(Failure::Fork(format!(
             "{} has forked: 'jurat mirror list' names the evidence",
             log.origin
         )));
@@ -408,7 +410,7 @@ fn sync(arguments: &SyncArguments, output: Output) -> Result<(), Failure> {
         log.error.is_some() || log.sources.iter().all(|source| source.forked || source.failures > 0)
     };
     match logs.iter().find(has_failed) {
-        Some(log) => Err(Failure::Unreachable(format!("{} could not be read anywhere", log.origin))),
+        Some(log) => Err(Failure::unreachable(format!("{} could not be read anywhere", log.origin))),
         None => Ok(()),
     }
 }
@@ -438,14 +440,14 @@ fn serve(arguments: &ServeArguments) -> Result<(), Failure> {
         );
         let outcome = served.await;
         signals.abort();
-        outcome.map_err(Failure::unreachable)
+        outcome.map_err(Failure::local)
     })
 }
 
 fn show(root: &Path, log: &MirroredLog, output: Output) -> Result<(), Failure> {
     let dir = mirror_dir(root);
     let digest = Digest::of(log.origin().as_str().as_bytes());
-    let note = dir.checkpoint(&digest).map_err(Failure::unreachable)?;
+    let note = dir.checkpoint(&digest).map_err(Failure::local)?;
     let note = note.and_then(|note| Note::parse(&note).ok());
     let checkpoint = note.and_then(|note| Checkpoint::parse(note.text()).ok());
     let council = council_of(&dir, log.origin())?;
@@ -462,7 +464,7 @@ fn show(root: &Path, log: &MirroredLog, output: Output) -> Result<(), Failure> {
         unchanged_since: unchanged_since(root, log.origin().as_str()),
         network: council.as_ref().map(|council| council.genesis().network().0.to_string()),
         epoch: council.as_ref().map(|council| council.epoch().0),
-        forks: dir.forks(log.origin()).map_err(Failure::unreachable)?,
+        forks: dir.forks(log.origin()).map_err(Failure::local)?,
     };
     output.result(&shown, || describe(&shown));
     Ok(())

@@ -196,7 +196,7 @@ pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
 /// Returns the log that the arguments select.
 fn chosen(arguments: &LogArguments) -> Result<(MirrorDir, MirroredLog), Failure> {
     let dir = mirror_dir(&root(&arguments.dir)?);
-    let mut logs = dir.logs().map_err(Failure::unreachable)?.into_iter().flatten().collect::<Vec<_>>();
+    let mut logs = dir.logs().map_err(Failure::local)?.into_iter().flatten().collect::<Vec<_>>();
     let mut named = arguments.log.clone();
     if named.is_none() && NodeDir::exists(&arguments.dir) {
         named = NodeDir::in_force(&arguments.dir)?.config.follow;
@@ -207,8 +207,8 @@ fn chosen(arguments: &LogArguments) -> Result<(MirrorDir, MirroredLog), Failure>
     }
     match (logs.len(), named) {
         (1, _) => Ok((dir, logs.swap_remove(0))),
-        (0, Some(named)) => Err(Failure::False(format!("{named} is not mirrored"))),
-        (0, None) => Err(Failure::False("no log is mirrored: begin with 'jurat mirror add'".into())),
+        (0, Some(named)) => Err(Failure::Rejected(format!("{named} is not mirrored"))),
+        (0, None) => Err(Failure::Rejected("no log is mirrored: begin with 'jurat mirror add'".into())),
         (count, _) => Err(Failure::Usage(format!("{count} logs are mirrored: say which one with --log"))),
     }
 }
@@ -225,8 +225,8 @@ fn is_readable(address: &Address) -> bool {
 
 fn failed(error: PeersError) -> Failure {
     match error {
-        PeersError::Full(_) => Failure::False(error.to_string()),
-        error => Failure::unreachable(error),
+        PeersError::Full(_) => Failure::Rejected(error.to_string()),
+        error => Failure::local(error),
     }
 }
 
@@ -269,7 +269,7 @@ fn add(arguments: &AddArguments, output: Output) -> Result<(), Failure> {
         })
         .map_err(failed)?;
     if let Some(with) = &with {
-        dir.put_sources(with).map_err(Failure::unreachable)?;
+        dir.put_sources(with).map_err(Failure::local)?;
     }
     list(&arguments.log, output)
 }
@@ -307,13 +307,13 @@ fn remove(arguments: &RemoveArguments, output: Output) -> Result<(), Failure> {
     if key.bucket == Bucket::Sync {
         let without = replace_source(&log, &key.address, None)?;
         was_source = without.sources().len() < log.sources().len();
-        dir.put_sources(&without).map_err(Failure::unreachable)?;
+        dir.put_sources(&without).map_err(Failure::local)?;
     }
     let peers = Peers { dir: &dir, log: &log };
     let had_record = peers.change(|peers| Ok(peers.remove(&key))).map_err(failed)?.is_some();
     let role = format!("a {} peer of {}", name(key.bucket), log.origin());
     if !had_record && !was_source {
-        return Err(Failure::False(format!("{} is not {role}", key.address)));
+        return Err(Failure::Rejected(format!("{} is not {role}", key.address)));
     }
     output.say(&format!("{} is no longer {role}", key.address));
     Ok(())
@@ -339,7 +339,7 @@ const PATIENCE: Duration = Duration::from_secs(2);
 fn sizes(dir: &Path, log: &MirroredLog) -> Vec<(Address, u64)> {
     let told = || {
         let client = Client::new(&NodeDir::in_force(dir).ok()?.url(), PATIENCE).ok()?;
-        let body = crate::runtime().ok()?.block_on(client.get("/logs")).ok()?.success().ok()?;
+        let body = crate::runtime().ok()?.block_on(client.get("/logs")).ok()?;
         serde_json::from_slice::<Value>(&body).ok()
     };
     let told = told().unwrap_or_default();
@@ -358,7 +358,7 @@ fn import(arguments: &ImportArguments, output: Output) -> Result<(), Failure> {
     let now = UnixMillis(unix_millis());
     let manifest =
         BootstrapManifest::open_if(&bytes, &arguments.signer, |network| arguments.network.is(network), now)
-            .map_err(|error| Failure::False(error.to_string()))?;
+            .map_err(|error| Failure::CheckFailed(error.to_string()))?;
     let reach = if arguments.clearnet { Reach::Clearnet } else { Reach::PrivateOnly };
     let room = MAX_SOURCES.saturating_sub(log.sources().len());
     let addresses = manifest.peers().iter().map(|(address, _)| address.clone());
@@ -377,7 +377,7 @@ fn import(arguments: &ImportArguments, output: Output) -> Result<(), Failure> {
         Ok(new)
     });
     let new = new.map_err(failed)?;
-    dir.put_sources(&with).map_err(Failure::unreachable)?;
+    dir.put_sources(&with).map_err(Failure::local)?;
     let text = |addresses: &[Address]| addresses.iter().map(ToString::to_string).collect();
     let imported = Imported { new, used: text(&used), unused: text(&unused) };
     output.result(&imported, || {

@@ -114,17 +114,17 @@ pub(crate) fn run(context: &Context, command: &Command, output: Output) -> Resul
             let dir = witness_dir(&NodeDir::confirmed(&arguments.dir)?.config);
             let origin =
                 Origin::new(&*arguments.origin).map_err(|error| Failure::Usage(error.to_string()))?;
-            if dir.forget(&origin).map_err(Failure::unreachable)? {
+            if dir.forget(&origin).map_err(Failure::local)? {
                 output.say(&format!("{origin}: forgotten"));
                 return Ok(());
             }
-            Err(Failure::False(format!("the node does not follow {origin}")))
+            Err(Failure::Rejected(format!("the node does not follow {origin}")))
         }
         Command::Keys(arguments) => keys(arguments, output),
         Command::Ask(arguments) => ask::run(context, arguments, output),
         Command::List(arguments) => {
             let dir = witness_dir(&NodeDir::confirmed(&arguments.dir)?.config);
-            for origin in dir.origins().map_err(Failure::unreachable)? {
+            for origin in dir.origins().map_err(Failure::local)? {
                 show(&dir, &origin, output)?;
             }
             Ok(())
@@ -135,7 +135,7 @@ pub(crate) fn run(context: &Context, command: &Command, output: Output) -> Resul
 fn trust(arguments: &TrustArguments, output: Output) -> Result<(), Failure> {
     let config = NodeDir::confirmed(&arguments.dir)?.config;
     let refuse_own = |origins: &[Origin]| {
-        if config.own_log().map_err(Failure::unreachable)?.is_some_and(|own| origins.contains(&own)) {
+        if config.own_log().map_err(Failure::local)?.is_some_and(|own| origins.contains(&own)) {
             let message = "this is the node's own log, whose checkpoints its council cosigns";
             return Err(Failure::Usage(message.into()));
         }
@@ -150,7 +150,7 @@ fn trust(arguments: &TrustArguments, output: Output) -> Result<(), Failure> {
         refuse_outdated(&dir, &history)?;
         let members: Vec<_> =
             history.members_of(history.epoch()).map(|seat| seat.member.log.clone()).collect();
-        dir.trust_only(origin, &members, history.to_json().as_bytes()).map_err(Failure::unreachable)?;
+        dir.trust_only(origin, &members, history.to_json().as_bytes()).map_err(Failure::local)?;
         return show(&dir, origin, output);
     }
 
@@ -159,7 +159,7 @@ fn trust(arguments: &TrustArguments, output: Output) -> Result<(), Failure> {
     let origins = origins.map_err(|error| Failure::Usage(error.to_string()))?;
     refuse_own(&origins)?;
     for (origin, key) in origins.iter().zip(&arguments.keys) {
-        dir.trust_for(origin, key).map_err(Failure::unreachable)?;
+        dir.trust_for(origin, key).map_err(Failure::local)?;
     }
 
     let mut seen = BTreeSet::new();
@@ -173,7 +173,7 @@ fn trust(arguments: &TrustArguments, output: Output) -> Result<(), Failure> {
 fn refuse_outdated(dir: &WitnessDir, history: &CouncilHistory) -> Result<(), Failure> {
     let origin = history.genesis().origin();
     let refuse = |reason: String| {
-        Err(Failure::False(format!(
+        Err(Failure::Rejected(format!(
             "{reason}. Get the newest history of {origin}, or start anew with 'jurat witness forget'"
         )))
     };
@@ -200,7 +200,7 @@ fn refuse_outdated(dir: &WitnessDir, history: &CouncilHistory) -> Result<(), Fai
     }
 
     // Keys that were named one by one come with no history.
-    let keys = dir.keys(origin).map_err(Failure::unreachable)?;
+    let keys = dir.keys(origin).map_err(Failure::local)?;
     match keys.iter().find(|key| history.seats().all(|seat| seat.member.log != **key)) {
         Some(key) => refuse(format!("the witness trusts {key}, which no member in this history has had")),
         None => Ok(()),
@@ -211,13 +211,13 @@ fn keys(arguments: &KeysArguments, output: Output) -> Result<(), Failure> {
     let config = NodeDir::in_force(&arguments.dir)?.config;
     let passphrase = arguments.passphrase.read_for(&config.key)?;
     let passphrase = passphrase.as_ref().map(|passphrase| passphrase.as_slice());
-    let witness = match config.followed().map_err(Failure::unreachable)? {
+    let witness = match config.followed().map_err(Failure::local)? {
         Some(log) => {
-            let seed = config.read_seed(passphrase).map_err(Failure::unreachable)?;
-            jurat_server::follower_witness(&log, &config.name, &seed).map_err(Failure::Unreachable)?
+            let seed = config.read_seed(passphrase).map_err(Failure::local)?;
+            jurat_server::follower_witness(&log, &config.name, &seed).map_err(Failure::Local)?
         }
         None => {
-            let files = config.read_files(passphrase).map_err(Failure::unreachable)?;
+            let files = config.read_files(passphrase).map_err(Failure::local)?;
             jurat_server::witness_named(files.member.cosign.name().clone(), &files.seed)
         }
     };
@@ -237,7 +237,7 @@ fn witness_dir(config: &Config) -> WitnessDir {
 }
 
 fn show(dir: &WitnessDir, origin: &Origin, output: Output) -> Result<(), Failure> {
-    let record = dir.record(origin).read().map_err(Failure::unreachable)?;
+    let record = dir.record(origin).read().map_err(Failure::local)?;
     let note = record.and_then(|record| Note::parse(&record).ok());
     let checkpoint = note.as_ref().and_then(|note| Checkpoint::parse(note.text()).ok());
     // The witness's own signature comes first in its record.
@@ -246,11 +246,11 @@ fn show(dir: &WitnessDir, origin: &Origin, output: Output) -> Result<(), Failure
         .and_then(|note| Some(Cosignature::from_bytes(note.signatures().first()?.bytes())?.time()));
     let shown = WitnessedLogJson {
         origin: origin.to_string(),
-        keys: dir.all_keys(origin).map_err(Failure::unreachable)?.iter().map(ToString::to_string).collect(),
+        keys: dir.all_keys(origin).map_err(Failure::local)?.iter().map(ToString::to_string).collect(),
         log_size: checkpoint.as_ref().map(|checkpoint| checkpoint.size().value()),
         root: checkpoint.as_ref().map(|checkpoint| checkpoint.root().to_string()),
         time: time.map(|time| rfc3339_seconds(time.value())),
-        forks: dir.forks(origin).map_err(Failure::unreachable)?,
+        forks: dir.forks(origin).map_err(Failure::local)?,
     };
     output.result(&shown, || describe(&shown));
     Ok(())

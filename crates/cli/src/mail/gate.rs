@@ -57,7 +57,7 @@ pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
         Command::Members(arguments) => (&arguments.dir, members::run(arguments, output)),
         Command::Forget(arguments) => (&arguments.dir, forget::run(arguments, output)),
     };
-    if !matches!(result, Err(Failure::NodeAbsent(_))) {
+    if !matches!(result, Err(Failure::Unreachable { .. })) {
         let gate = match command {
             Command::Post(arguments) => Some(arguments.gate.as_str()),
             Command::Members(arguments) => Some(arguments.gate.as_str()),

@@ -255,7 +255,7 @@ fn search(
         ControlFlow::Continue(())
     });
     bar.finish_and_clear();
-    stamp.map_err(|error: Unsolved| Failure::False(error.to_string()))
+    stamp.map_err(|error: Unsolved| Failure::Rejected(error.to_string()))
 }
 
 fn check(arguments: &CheckArguments, output: Output) -> Result<(), Failure> {
@@ -270,7 +270,7 @@ fn check(arguments: &CheckArguments, output: Output) -> Result<(), Failure> {
     function.suits(solution.as_ref()).map_err(|error| Failure::Usage(format!("--solution: {error}")))?;
     let digest = function
         .check(&preimage, &solution)
-        .ok_or_else(|| Failure::False("not a solution of equihash for this preimage".into()))?;
+        .ok_or_else(|| Failure::CheckFailed("not a solution of equihash for this preimage".into()))?;
     let met = asked.is_met_by(&digest);
     let shown = DigestJson {
         met: Some(met),
@@ -312,7 +312,7 @@ fn shown(function: WorkFunction, digest: &Digest) -> DigestJson {
 
 fn too_easy(shown: &DigestJson, asked: &Difficulty) -> Failure {
     let DigestJson { digest, leading_zero_bits, difficulty, .. } = shown;
-    Failure::False(format!(
+    Failure::CheckFailed(format!(
         "{digest} does not meet {asked}: it has {leading_zero_bits} leading zero bits, difficulty {difficulty}"
     ))
 }

@@ -107,7 +107,7 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let node = NodeDir::confirmed(dir)?;
     let config = &node.config;
     Restored::check(config)
-        .map_err(|error| Failure::Unreachable(advice::for_directory(&error.to_string(), dir)))?;
+        .map_err(|error| Failure::Local(advice::for_directory(&error.to_string(), dir)))?;
     timer::prepare_folder(&node, out, output);
     check_place(config, out)?;
 
@@ -272,7 +272,7 @@ fn made_from(dir: &Path) -> String {
 /// Checks that the key is the one with which the node has run. A running node has its key in memory, and wouldn't notice.
 fn check_owner(config: &Config, examined: &Examined) -> Result<(), Failure> {
     match (DataDir::owner(&StdFs, &config.data), &examined.link) {
-        (Some(owner), Some(link)) if owner.key() != link => Err(Failure::Unreachable(format!(
+        (Some(owner), Some(link)) if owner.key() != link => Err(Failure::Local(format!(
             "node.key is not the key to which {} belongs",
             names::shown(&config.data)
         ))),
@@ -283,7 +283,7 @@ fn check_owner(config: &Config, examined: &Examined) -> Result<(), Failure> {
 /// Explains a copy that has failed its check, without the name of its hidden folder.
 fn unusable(failure: Failure, staging: &Path) -> Failure {
     let folder = names::shown(&staging.join(""));
-    Failure::unreachable(
+    Failure::local(
         failure
             .map(|reason| {
                 format!(
@@ -298,9 +298,7 @@ fn unusable(failure: Failure, staging: &Path) -> Failure {
 fn check_place(config: &Config, out: &Path) -> Result<(), Failure> {
     let shown = names::shown(out);
     if out.exists() && !fs::read_dir(out).is_ok_and(|mut entries| entries.next().is_none()) {
-        return Err(Failure::Unreachable(format!(
-            "{shown} is there already: give each backup a name of its own"
-        )));
+        return Err(Failure::Local(format!("{shown} is there already: give each backup a name of its own")));
     }
 
     // Web servers are pointed at most of these folders, and the others would be copied into themselves.

@@ -29,6 +29,7 @@ use crate::{
     },
     shared::{client::Client, history::read_history, output::Output},
 };
+use jurat_client::Request;
 use jurat_text::names;
 use nodes::Nodes;
 use photo::Desk;
@@ -70,14 +71,14 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     crate::runtime()?.block_on(async {
         // Listen for signals before there is anything that one could leave behind.
         let interrupted = interrupted();
-        let dir = tempfile::Builder::new().prefix("jurat-demo-").tempdir().map_err(Failure::unreachable)?;
+        let dir = tempfile::Builder::new().prefix("jurat-demo-").tempdir().map_err(Failure::local)?;
         let mut nodes = Nodes::default();
         let outcome = tokio::select! {
             // Ctrl-C also ends the command of the present step, which is no failure of that step.
             biased;
             () = interrupted => {
                 output.say("interrupted, cleaning up");
-                if arguments.keep { Ok(()) } else { Err(Failure::Unreachable("interrupted".into())) }
+                if arguments.keep { Ok(()) } else { Err(Failure::Local("interrupted".into())) }
             }
             outcome = play(arguments, &dir, &mut nodes, output) => outcome,
         };
@@ -87,7 +88,7 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         {
             logs.lines().for_each(|line| output.complain(line));
         }
-        dir.close().map_err(Failure::unreachable)?;
+        dir.close().map_err(Failure::local)?;
         outcome
     })
 }
@@ -201,9 +202,7 @@ async fn ready(
         // Another council on these ports would answer in place of this one, and get the attestations.
         for address in council::ports(4, base_port)?.into_iter().flat_map(<[_; 2]>::from) {
             TcpListener::bind(address).map_err(|error| {
-                Failure::Unreachable(format!(
-                    "can't listen on {address}: {error}; choose another --base-port"
-                ))
+                Failure::Local(format!("can't listen on {address}: {error}; choose another --base-port"))
             })?;
         }
     }
@@ -214,19 +213,19 @@ async fn ready(
         match until_ready(&council, nodes).await {
             Err(_) if attempt < ATTEMPTS && nodes.check().is_err() => {
                 nodes.stop().await;
-                fs::remove_dir_all(&council_dir).map_err(Failure::unreachable)?;
+                fs::remove_dir_all(&council_dir).map_err(Failure::local)?;
             }
             outcome => return outcome.map(|clients| (council, clients)),
         }
     }
-    Err(Failure::Unreachable("no ports are free".into()))
+    Err(Failure::Local("no ports are free".into()))
 }
 
 async fn until_ready(council: &Founded, nodes: &mut Nodes) -> Result<Vec<Client>, Failure> {
     let clients = council.members.iter().map(|member| Client::new(&member.http, TIMEOUT));
     let clients: Vec<Client> = clients.collect::<Result<_, _>>()?;
     for client in &clients {
-        let is_ready = async || Ok(client.get("/readyz").await?.success().is_ok());
+        let is_ready = async || Ok(client.send(Request::get("/readyz")).await?.success().is_ok());
         nodes.until(PATIENCE, "the council to be ready", is_ready).await?;
     }
     Ok(clients)
@@ -250,7 +249,7 @@ async fn same_head(nodes: &mut Nodes, clients: &[Client]) -> Result<Status, Fail
             return Ok(first);
         }
         if Instant::now() > deadline {
-            return Err(Failure::False("the nodes do not agree on one log".into()));
+            return Err(Failure::CheckFailed("the nodes do not agree on one log".into()));
         }
         nodes.check()?;
         sleep(Duration::from_millis(20)).await;

@@ -153,13 +153,17 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         let open = findings.iter().filter(|finding| finding.needs_person);
         let open: Vec<&str> = open.map(|finding| finding.found.as_str()).collect();
         if !open.is_empty() {
-            return Err(Failure::False(format!("{} needs a person: {}", written.name, open.join("; "))));
+            return Err(Failure::CheckFailed(format!(
+                "{} needs a person: {}",
+                written.name,
+                open.join("; ")
+            )));
         }
     }
     match findings.iter().filter(|finding| finding.verdict == Verdict::Wrong).count() {
         0 => Ok(()),
-        1 => Err(Failure::False("one thing is wrong".into())),
-        wrong => Err(Failure::False(format!("{wrong} things are wrong"))),
+        1 => Err(Failure::CheckFailed("one thing is wrong".into())),
+        wrong => Err(Failure::CheckFailed(format!("{wrong} things are wrong"))),
     }
 }
 

@@ -112,7 +112,7 @@ struct Made {
 
 impl Made {
     fn of(council::Founded { origin, policy, mut members }: council::Founded) -> Result<Self, Failure> {
-        let node = members.pop().ok_or_else(|| Failure::unreachable("the new log has no node"))?;
+        let node = members.pop().ok_or_else(|| Failure::Internal("the new log has no node".into()))?;
         Ok(Self { origin, policy, node, writer: None, left_to_do: Vec::new(), public: None })
     }
 }
@@ -136,7 +136,7 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let writers = arguments.writers.clone();
     let made = Made::of(council::found_alone(dir, name, origin.clone(), *base_port, writers, passphrase)?)?;
     mail::set_price(dir, &WorkRules::default())?;
-    let terms = NodeDir::as_written(dir)?.config.read_genesis().map_err(Failure::unreachable)?.writers();
+    let terms = NodeDir::as_written(dir)?.config.read_genesis().map_err(Failure::local)?.writers();
     output.result(&made, || {
         let enrolment = (terms.mode == WriterMode::Known).then(|| format!("\n{}", steps::enrol_writer(dir)));
         format!(

@@ -82,7 +82,7 @@ fn start(arguments: &Arguments, dir: &Path) -> Result<(), Failure> {
     }
 
     let startup =
-        Startup::new(&arguments.dir, &written.config, config.clone(), later).map_err(Failure::unreachable)?;
+        Startup::new(&arguments.dir, &written.config, config.clone(), later).map_err(Failure::local)?;
     let passphrase = arguments.passphrase.read_for(&config.key)?;
     start_logging(&config.log, dir)?;
     warn_of_unread_list(&written.config, &config);
@@ -113,20 +113,20 @@ fn locked(error: &RunError, dir: &Path) -> Failure {
         ..
     })) = error
     else {
-        return Failure::unreachable(error);
+        return Failure::local(error);
     };
     let remedy = Service::of(dir).map_or_else(
         || "give it with --passphrase-file, or in JURAT_PASSPHRASE".into(),
         |service| format!("give it to the service with '{}'", credential_command(&service)),
     );
-    Failure::Unreachable(format!("{error}; {remedy}"))
+    Failure::Passphrase(format!("{error}; {remedy}"))
 }
 
 /// Checks the files that only a member or only a follower has. Returns the end of the line that reports success.
 fn check_role(config: &Config, role: &Role, dir: &Path) -> Result<String, Failure> {
     match role {
         Role::Follower(seed) => {
-            let log = jurat_server::check_follower_with_key(config, seed).map_err(Failure::unreachable)?;
+            let log = jurat_server::check_follower_with_key(config, seed).map_err(Failure::local)?;
             Ok(format!("; follows {log}"))
         }
         Role::Member(files) => match check(config, files, dir)? {
@@ -153,25 +153,23 @@ fn warn_of_unread_list(written: &Config, used: &Config) {
 /// Checks a member's files. Returns the data directory, if there is one.
 fn check(config: &Config, files: &NodeFiles, dir: &Path) -> Result<Option<PathBuf>, Failure> {
     if let Some(damage) = hidden_damage(config, files) {
-        return Err(Failure::Unreachable(damage));
+        return Err(Failure::Local(damage));
     }
     if crate::shared::node_data::is_write_denied(&config.data) {
         let data = names::shown(&config.data);
-        return Err(Failure::Unreachable(format!(
-            "can't write in {data}: the node's user must own its data"
-        )));
+        return Err(Failure::Local(format!("can't write in {data}: the node's user must own its data")));
     }
     let losses = jurat_server::losses(config);
     let shows_loss = losses.iter().any(|loss| matches!(loss, Loss::Mark(_) | Loss::Index(_)));
     if !shows_loss && other_owner(config).is_none() {
-        return jurat_server::check(config, files).map_err(Failure::unreachable);
+        return jurat_server::check(config, files).map_err(Failure::local);
     }
     for loss in losses {
         Output::new(false).complain(&advice::for_directory(&format!("warning: {loss}"), dir));
     }
     // Opening the data on the real disk would write a new mark and checkpoint, which hides a loss, and leaves files that
     // belong to whoever checks.
-    Ok(jurat_server::examine(config, files).map_err(Failure::unreachable)?.map(|_| config.data.clone()))
+    Ok(jurat_server::examine(config, files).map_err(Failure::local)?.map(|_| config.data.clone()))
 }
 
 /// Creates the runtime of a member. It leaves one core to the driver's thread: a further worker would mostly be woken to
@@ -180,11 +178,7 @@ fn member_runtime() -> Result<Runtime, Failure> {
     let chosen = std::env::var("TOKIO_WORKER_THREADS").ok().and_then(|workers| workers.parse().ok());
     let workers =
         chosen.unwrap_or_else(|| std::thread::available_parallelism().map_or(1, |cores| cores.get() - 1));
-    Builder::new_multi_thread()
-        .worker_threads(workers.max(1))
-        .enable_all()
-        .build()
-        .map_err(Failure::unreachable)
+    Builder::new_multi_thread().worker_threads(workers.max(1)).enable_all().build().map_err(Failure::local)
 }
 
 /// Runs a future until a signal comes.
@@ -198,7 +192,7 @@ fn until_stopped<F: Future<Output = Result<(), jurat_server::RunError>>>(
         let signals = tokio::spawn(wait_for_stop(stop, with_stdin));
         let outcome = Box::pin(run(stopped)).await;
         signals.abort();
-        outcome.map_err(Failure::unreachable)
+        outcome.map_err(Failure::local)
     })
 }
 

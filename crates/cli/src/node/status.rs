@@ -85,9 +85,9 @@ pub(crate) async fn fetch(client: &Client) -> Result<Status, Failure> {
 
 /// Fetches a node's status, with the state of recoveries.
 pub(crate) async fn fetch_whole(client: &Client) -> Result<NodeStatus, Failure> {
-    let body = client.get("/status").await?.success()?;
+    let body = client.get("/status").await?;
     serde_json::from_slice(&body)
-        .map_err(|error| Failure::Unreachable(format!("the node's status makes no sense: {error}")))
+        .map_err(|error| Failure::BadResponse(format!("the node's status makes no sense: {error}")))
 }
 
 /// Returns a node's list of problems. For an earlier program, it is derived from the node's other answers.

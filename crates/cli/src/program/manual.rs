@@ -21,8 +21,9 @@ pub(crate) struct Arguments {
 
 pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let dir = &arguments.dir;
-    write_pages(dir)
-        .map_err(|error| Failure::Unreachable(format!("can't write to {}: {error}", names::shown(dir))))?;
+    write_pages(dir).map_err(|error| {
+        Failure::io(dir, &error, format!("can't write to {}: {error}", names::shown(dir)))
+    })?;
     output.say(&format!("the manual begins with {}", names::shown(&dir.join("jurat.1"))));
     Ok(())
 }

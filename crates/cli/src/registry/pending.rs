@@ -124,7 +124,7 @@ fn all_pages<T>(page: impl Fn(usize) -> Result<(Vec<T>, Option<usize>), Failure>
         let Some(next) = next else { return Ok(all) };
         skip = next;
     }
-    Err(Failure::Unreachable(format!("the registry's list has more than {MAX_PAGES} pages")))
+    Err(Failure::BadResponse(format!("the registry's list has more than {MAX_PAGES} pages")))
 }
 
 /// Returns the federations that let this one witness for them.
@@ -138,7 +138,7 @@ fn trusting(registry: &OpenRegistry, own: &FederationId) -> Result<Vec<Federatio
 }
 
 fn look(registry: &OpenRegistry, brief: ProposalBrief) -> Result<(Checked, Waiting), Failure> {
-    let proposal = brief.id.parse::<ProposalId>().map_err(Failure::unreachable)?;
+    let proposal = brief.id.parse::<ProposalId>().map_err(Failure::bad_response)?;
     let checked = Checked::read(registry, proposal)?;
     let ProposalBrief { id: proposal, proposer, action, description, expires_at, .. } = brief;
     let (waits_for, is_vote) = (checked.waits_for(), checked.vote().is_some());

@@ -53,7 +53,7 @@ pub(crate) fn ask(question: &str) -> Result<bool, Failure> {
     let mut answer = String::new();
     write!(io::stderr(), "{} [y/N] ", printable_lines(question))
         .and_then(|()| io::stdin().read_line(&mut answer))
-        .map_err(|error| Failure::Unreachable(format!("can't ask on the terminal: {error}")))?;
+        .map_err(|error| Failure::Local(format!("can't ask on the terminal: {error}")))?;
     Ok(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"))
 }
 
@@ -62,5 +62,5 @@ pub(crate) fn confirm(act: &str) -> Result<(), Failure> {
     if !can_ask() || ask(&format!("{act}\nThis can't be undone. Continue?"))? {
         return Ok(());
     }
-    Err(Failure::False("not confirmed; nothing was changed".into()))
+    Err(Failure::Rejected("not confirmed; nothing was changed".into()))
 }

@@ -1,7 +1,7 @@
 //! The files that commands read and write. Every read has a limit.
 
 use std::{
-    io::{self, Read},
+    io::{self, ErrorKind, Read},
     path::{Path, PathBuf},
 };
 
@@ -14,13 +14,13 @@ use crate::{Failure, shared::output::Output};
 /// Creates a directory. An existing one must be empty.
 pub(crate) fn make_empty_dir(dir: &Path) -> Result<(), Failure> {
     let shown = dir.display();
-    let failed = |error: io::Error| Failure::Unreachable(format!("can't make {shown}: {error}"));
+    let failed = |error: io::Error| Failure::io(dir, &error, format!("can't make {shown}: {error}"));
     // A new ext4 volume has this directory.
     let is_of_volume =
         |entry: io::Result<std::fs::DirEntry>| entry.is_ok_and(|entry| entry.file_name() == "lost+found");
     if dir.exists() && !std::fs::read_dir(dir).map_err(failed)?.all(is_of_volume) {
         let message = format!("{shown} is there already and not empty: choose another directory");
-        return Err(Failure::Unreachable(message));
+        return Err(Failure::io(dir, &ErrorKind::AlreadyExists.into(), message));
     }
     std::fs::create_dir_all(dir).map_err(failed)
 }
@@ -49,8 +49,13 @@ pub(crate) fn tell_aside(path: &Path, aside: &Path, output: Output) {
 /// Reads a policy that Jurat wrote. A file that the user names goes through [`crate::shared::signers::read`].
 pub(crate) fn read_policy(path: &Path) -> Result<Policy, Failure> {
     let content = read_bounded(path, jurat_log::MAX_POLICY_BYTES, "policy")?;
-    read_saved_text(&content, Policy::parse)
-        .map_err(|error| Failure::Unreachable(format!("{} is not a policy: {error}", path.display())))
+    read_saved_text(&content, Policy::parse).map_err(|error| {
+        Failure::io(
+            path,
+            &ErrorKind::InvalidData.into(),
+            format!("{} is not a policy: {error}", path.display()),
+        )
+    })
 }
 
 /// Replaces `-` among the paths with the digest of standard input.
@@ -60,10 +65,10 @@ pub(crate) fn with_input_hashed(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Failu
         return Ok(paths.to_vec());
     }
     let digest = digest_of_stream(io::stdin().lock())
-        .map_err(|error| Failure::Unreachable(format!("can't read standard input: {error}")))?;
+        .map_err(|error| Failure::Local(format!("can't read standard input: {error}")))?;
     // Once that was attested, every pipe whose writer fails would verify.
     if digest == Digest::of(b"") {
-        return Err(Failure::Unreachable(
+        return Err(Failure::Local(
             "standard input is empty: the command before the pipe may have failed".into(),
         ));
     }
@@ -76,11 +81,12 @@ pub(crate) fn with_input_hashed(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Failu
 /// Reads standard input, which may have at most `limit` bytes.
 pub(crate) fn read_standard_input(limit: usize, what: &str) -> Result<Vec<u8>, Failure> {
     let mut bytes = Vec::new();
-    io::stdin().take(limit as u64 + 1).read_to_end(&mut bytes).map_err(|error| {
-        Failure::Unreachable(format!("can't read the {what} from standard input: {error}"))
-    })?;
+    io::stdin()
+        .take(limit as u64 + 1)
+        .read_to_end(&mut bytes)
+        .map_err(|error| Failure::Local(format!("can't read the {what} from standard input: {error}")))?;
     if bytes.len() > limit {
-        return Err(Failure::False(format!("the {what} has more than {limit} bytes")));
+        return Err(Failure::Malformed(format!("the {what} has more than {limit} bytes")));
     }
     Ok(bytes)
 }

@@ -116,11 +116,7 @@ pub(crate) fn give_named(empty: &Path, dir: &Path, config: &Config) -> Result<()
     match user_of(dir, config) {
         Some(user) if geteuid().is_root() => {
             lchown(empty, Some(user.uid()), Some(user.gid())).map_err(|error| {
-                Failure::Unreachable(format!(
-                    "can't give {} to user {}: {error}",
-                    names::shown(empty),
-                    user.uid()
-                ))
+                Failure::Local(format!("can't give {} to user {}: {error}", names::shown(empty), user.uid()))
             })
         }
         _ => Ok(()),

@@ -36,7 +36,7 @@ pub(crate) fn read_history(source: impl AsRef<OsStr>) -> Result<CouncilHistory, 
         of_node.chain(["council.json", "genesis.json", "api/v1/council"].map(|name| path.join(name)));
     let place = places.find(|place| place.try_exists().unwrap_or(true)).ok_or_else(|| {
         let shown = names::shown(path);
-        Failure::Unreachable(format!(
+        Failure::NotFound(format!(
             "{shown} has no council's history: no council.json, genesis.json or api/v1/council"
         ))
     })?;
@@ -71,7 +71,7 @@ pub(crate) fn check_network(
 ) -> Result<(), Failure> {
     let network = history.genesis().network();
     match pinned {
-        Some(pinned) if !pinned.is(network) => Err(Failure::False(format!(
+        Some(pinned) if !pinned.is(network) => Err(Failure::CheckFailed(format!(
             "{} begins with the genesis of network {network}, not of {pinned}",
             without_passwords(&names::shown(source))
         ))),
@@ -82,7 +82,7 @@ pub(crate) fn check_network(
 fn of_file(path: &Path) -> Result<CouncilHistory, Failure> {
     let json = files::read_text(path, MAX_HISTORY_BYTES, "council's history")?;
     if !json.trim_ascii_start().starts_with(b"{") {
-        return Err(Failure::False(format!(
+        return Err(Failure::Malformed(format!(
             "{} is neither a genesis nor a council's history: name a node's URL, its directory, or council.json",
             path.display()
         )));

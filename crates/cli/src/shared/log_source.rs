@@ -100,9 +100,9 @@ impl LogArguments {
             size.checked_sub(1).ok_or_else(|| Failure::Usage("a log of size 0 has no checkpoint".into()))?;
         let note = first_covering(&log, last)?;
         let checkpoint = Checkpoint::parse(note.text())
-            .map_err(|error| Failure::False(format!("the checkpoint: {error}")))?;
+            .map_err(|error| Failure::CheckFailed(format!("the checkpoint: {error}")))?;
         if checkpoint.size().value() != size {
-            return Err(Failure::False(format!(
+            return Err(Failure::Rejected(format!(
                 "there is no checkpoint of size {size}; the first that covers its entries is of size {}",
                 checkpoint.size()
             )));
@@ -183,7 +183,7 @@ pub(crate) fn read_checkpoint(path: &Path) -> Result<Note, Failure> {
     let bytes = files::read_bounded(path, MAX_RECEIPT_BYTES.max(MAX_NOTE_BYTES), "checkpoint")?;
     let bytes = restore_signed(bytes, |bytes| is_receipt(bytes) || is_note(bytes));
     let no_checkpoint = |error: &dyn std::fmt::Display| {
-        Failure::False(format!("{} is neither a checkpoint nor a receipt: {error}", path.display()))
+        Failure::Malformed(format!("{} is neither a checkpoint nor a receipt: {error}", path.display()))
     };
     match Receipt::parse(&bytes) {
         Ok(receipt) => Note::parse(receipt.checkpoint().as_bytes()),
@@ -195,12 +195,13 @@ pub(crate) fn read_checkpoint(path: &Path) -> Result<Note, Failure> {
 /// Returns the first checkpoint that covers an entry, which is the one in its receipt.
 pub(crate) fn first_covering(log: &OpenedLog, index: u64) -> Result<Note, Failure> {
     let receipt = log.source.receipt(&log.hash_of(&log.entry(index)?))?.ok_or_else(|| {
-        Failure::unreachable(
-            "only a node can be asked for the checkpoint of a size; of other logs give one with --checkpoint",
+        Failure::Unsupported(
+            "only a node can be asked for the checkpoint of a size; of other logs give one with --checkpoint"
+                .into(),
         )
     })?;
     let nonsense = |error: &dyn std::fmt::Display| {
-        Failure::Unreachable(format!("the node's receipt makes no sense: {error}"))
+        Failure::BadResponse(format!("the node's receipt makes no sense: {error}"))
     };
     let receipt = Receipt::parse(receipt.as_bytes()).map_err(|error| nonsense(&error))?;
     Note::parse(receipt.checkpoint().as_bytes()).map_err(|error| nonsense(&error))
@@ -227,9 +228,7 @@ pub(crate) fn source_in(context: &Context, log: &OsStr) -> Result<Arc<dyn Source
 fn directory(dir: &Path) -> Result<Location, Failure> {
     if matches!(dir.try_exists(), Ok(false)) {
         let dir = without_passwords(&names::shown(dir));
-        return Err(Failure::Unreachable(format!(
-            "there is no checkpoint: the directory {dir} does not exist"
-        )));
+        return Err(Failure::NotFound(format!("there is no checkpoint: the directory {dir} does not exist")));
     }
     Location::new(dir)
 }

@@ -46,7 +46,7 @@ impl NodeDir {
     /// Reads `node.toml` alone.
     #[expect(clippy::disallowed_methods, reason = "all other ways to open a directory build on this one")]
     pub(crate) fn as_written(path: &Path) -> Result<Self, Failure> {
-        let (config, later) = jurat_server::read_settings(path).map_err(Failure::unreachable)?;
+        let (config, later) = jurat_server::read_settings(path).map_err(Failure::local)?;
         Ok(Self { path: path.into(), config, later })
     }
 
@@ -83,7 +83,7 @@ impl NodeDir {
         let is_unlocked =
             || matches!(ScratchFs::default().try_lock(&node.config.data.join("lock")), Ok(Some(_)));
         if node.status().is_some() && is_unlocked() {
-            return Err(Failure::Unreachable(format!(
+            return Err(Failure::Local(format!(
                 "the node runs, but not with the data in {}: name its own directory, or set JURAT_DATA and the other \
                  variables to the places that 'jurat run' was given",
                 names::shown(&node.config.data)
@@ -143,7 +143,7 @@ impl NodeDir {
         }
         let unreadable = |folder: &Path, error| {
             let path = names::shown(&folder.join(layout::LAST_RUN));
-            Failure::Unreachable(format!("can't read {path}: {error}; restart the node, or remove that file"))
+            Failure::Local(format!("can't read {path}: {error}; restart the node, or remove that file"))
         };
         let record = LastRun::read(&self.path).map_err(|error| unreadable(&self.path, error))?;
         if record.as_ref().is_some_and(LastRun::is_running) {
@@ -187,7 +187,7 @@ impl NodeDir {
     pub(crate) fn status(&self) -> Option<Status> {
         let client = Client::new(&self.url(), PROBE_TIMEOUT).ok()?.alone();
         let answer = crate::runtime().ok()?.block_on(client.get("/status")).ok()?;
-        let status: Status = serde_json::from_slice(&answer.success().ok()?).ok()?;
+        let status: Status = serde_json::from_slice(&answer).ok()?;
         let has_our_log = match &self.config.follow {
             Some(origin) => status.origin == *origin,
             None => status.network == Some(self.config.read_genesis().ok()?.network().to_string()),

@@ -92,7 +92,7 @@ impl Output {
     pub(crate) fn written(self) -> Result<(), Failure> {
         match BROKEN.get() {
             None => Ok(()),
-            Some(error) => Err(Failure::Unreachable(format!("can't write to standard output: {error}"))),
+            Some(error) => Err(Failure::Local(format!("can't write to standard output: {error}"))),
         }
     }
 

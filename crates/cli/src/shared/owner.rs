@@ -42,7 +42,7 @@ impl From<Failure> for Unserved {
 impl From<Unserved> for Failure {
     fn from(unserved: Unserved) -> Self {
         match unserved {
-            Unserved::Unavailable(reason) => Self::NodeAbsent(reason),
+            Unserved::Unavailable(reason) => Self::unreachable(reason),
             Unserved::UnknownRequest(failure) | Unserved::Failed(failure) => failure,
         }
     }
@@ -67,7 +67,7 @@ pub(crate) fn ask_reader_with(node: &NodeDir, request: &ReaderRequest) -> Result
 
 fn reader_answer_on(stream: impl BufRead, unreachable: &Unreachable) -> Result<ReaderAnswer, Unserved> {
     answer_on(stream, unreachable).map_err(|unserved| match unserved {
-        Unserved::UnknownRequest(_) => Unserved::UnknownRequest(Failure::Unreachable(format!(
+        Unserved::UnknownRequest(_) => Unserved::UnknownRequest(Failure::Unsupported(format!(
             "the node of {} runs an older version than this command; restart it with this program",
             unreachable.0
         ))),
@@ -84,7 +84,7 @@ pub(crate) fn ask_with(
     let (mut stream, unreachable) = request_of(dir, &ReaderRequest::Stream(request))?;
     let mut piece = vec![0; u16::MAX.into()];
     loop {
-        let length = u16::try_from(read(&mut piece)?).map_err(Failure::unreachable)?;
+        let length = u16::try_from(read(&mut piece)?).map_err(Failure::internal)?;
         let written =
             stream.get_mut().write_all(&[&length.to_be_bytes()[..], &piece[..length.into()]].concat());
         // A node that refuses the content stops reading, and its answer says why.
@@ -103,7 +103,7 @@ fn answer_on<T: DeserializeOwned>(
     if line.trim_start().starts_with(r#"{"refused""#)
         && let Ok(answer @ OwnerAnswer::Refused(reason)) = &serde_json::from_str(&line)
     {
-        let failure = Failure::False(reason.clone());
+        let failure = Failure::Rejected(reason.clone());
         return Err(match answer.unavailable() {
             Some(reason) => Unserved::Unavailable(reason.into()),
             None if answer.is_of_unknown_request() => Unserved::UnknownRequest(failure),
@@ -140,7 +140,7 @@ pub(crate) fn watch(
             warned = lines;
             Ok(())
         });
-        let Failure::NodeAbsent(reason) = failure else { return Err(failure) };
+        let Failure::Unreachable { message: reason, .. } = failure else { return Err(failure) };
         if !std::mem::replace(&mut is_away, true) {
             output.complain(&format!("waiting for the node: {reason}"));
         }
@@ -173,14 +173,14 @@ impl Unreachable {
         } else {
             error.to_string()
         };
-        Failure::NodeAbsent(format!(
+        Failure::unreachable(format!(
             "no answer from the node of {}: {reason}; the request may take effect all the same",
             self.0
         ))
     }
 
     fn because(&self, error: &dyn std::fmt::Display) -> Failure {
-        Failure::NodeAbsent(format!("can't reach the node of {}: {error}; is it running?", self.0))
+        Failure::unreachable(format!("can't reach the node of {}: {error}; is it running?", self.0))
     }
 }
 
@@ -198,7 +198,7 @@ fn request_with<R: Serialize>(
     let NodeDir { path: dir, config, later } = node;
     // A follower has no socket for its owner, unless it is a guest.
     if !later.guest {
-        config.links().map_err(Failure::unreachable)?;
+        config.links().map_err(Failure::local)?;
     }
     let socket = owner_socket(&config.data);
     let unreachable = Unreachable(format!("{} at {}", dir.display(), socket.display()));
@@ -210,7 +210,7 @@ fn request_with<R: Serialize>(
         Ok::<_, std::io::Error>(BufReader::new(stream))
     };
     let stream = ask().map_err(|error| match error.kind() {
-        std::io::ErrorKind::PermissionDenied => Failure::NodeAbsent(format!(
+        std::io::ErrorKind::PermissionDenied => Failure::unreachable(format!(
             "can't reach the node of {}: {error}; run this as the node's user",
             unreachable.0
         )),
@@ -234,7 +234,7 @@ fn connect(_: &Path) -> std::io::Result<std::io::Empty> {
 
 /// Returns the failure for an answer of another kind than the request.
 pub(crate) fn other_answer() -> Failure {
-    Failure::Unreachable("the node gave an unexpected answer: does it run a different version?".into())
+    Failure::BadResponse("the node gave an unexpected answer: does it run a different version?".into())
 }
 
 #[cfg(test)]
@@ -246,7 +246,7 @@ mod tests {
         let line = serde_json::to_vec(&OwnerAnswer::Refused("not a request: missing field".into())).unwrap();
         let answer = reader_answer_on(line.as_slice(), &Unreachable("node-1".into()));
         assert!(
-            matches!(answer, Err(Unserved::UnknownRequest(Failure::Unreachable(reason))) if reason.contains("restart it"))
+            matches!(answer, Err(Unserved::UnknownRequest(Failure::Unsupported(reason))) if reason.contains("restart it"))
         );
     }
 }

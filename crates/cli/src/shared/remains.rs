@@ -87,14 +87,13 @@ pub(crate) fn stopped(error: impl Into<RestoreError>) -> Failure {
     let error = error.into();
     match &error {
         RestoreError::Forked { .. } | RestoreError::Source(ReadFailure::Invalid(_)) => {
-            Failure::False(error.to_string())
+            Failure::CheckFailed(error.to_string())
         }
-        RestoreError::CopyMissing { new_copy, .. } => Failure::Unreachable(format!(
-            "{error} with:{}",
-            Command::new("touch").path(new_copy, "FILE").line()
-        )),
+        RestoreError::CopyMissing { new_copy, .. } => {
+            Failure::Local(format!("{error} with:{}", Command::new("touch").path(new_copy, "FILE").line()))
+        }
         RestoreError::Spool { folder, error } => files::unwritable(folder, error).into(),
-        _ => Failure::unreachable(error),
+        _ => Failure::local(error),
     }
 }
 
@@ -112,11 +111,11 @@ fn entry_in(file: &Path) -> Option<(LeafIndex, Entry)> {
 
 /// Returns the council's history in a node's directory, or its genesis alone.
 pub(crate) fn kept_history(config: &Config) -> Result<CouncilHistory, Failure> {
-    let genesis = config.read_genesis().map_err(Failure::unreachable)?;
+    let genesis = config.read_genesis().map_err(Failure::local)?;
     if config.council.exists() {
         return read_history(&config.council);
     }
-    CouncilHistory::new(genesis).map_err(Failure::unreachable)
+    CouncilHistory::new(genesis).map_err(Failure::local)
 }
 
 pub(crate) fn describe_rejoin(name: &str, is_disaster: bool) -> String {
@@ -149,7 +148,7 @@ pub(crate) fn newest_history(
 
 /// Replaces a missing or damaged index. A solo log may take its batches `from` further sources.
 pub(crate) fn rebuild_lost_index(config: &Config, from: &[String], output: Output) -> Result<(), Failure> {
-    let Some(lost) = LostIndex::of(config).map_err(Failure::unreachable)? else { return Ok(()) };
+    let Some(lost) = LostIndex::of(config).map_err(Failure::local)? else { return Ok(()) };
     let history = kept_history(config)?;
     let aside = if history.council().size() == 1 {
         let rebuilt =
@@ -163,7 +162,7 @@ pub(crate) fn rebuild_lost_index(config: &Config, from: &[String], output: Outpu
         output.complain_of(rebuilt.losses.iter().map(ToString::to_string));
         rebuilt.aside
     } else {
-        let aside = lost.rejoin().map_err(Failure::unreachable)?;
+        let aside = lost.rejoin().map_err(Failure::local)?;
         describe_rejoin(config.name.as_str(), false).lines().for_each(|line| output.complain(line.trim()));
         aside
     };

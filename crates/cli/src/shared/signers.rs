@@ -2,6 +2,7 @@
 
 use std::{
     ffi::OsStr,
+    io::ErrorKind,
     path::{Path, PathBuf},
 };
 
@@ -69,7 +70,8 @@ pub(crate) fn read(
 ) -> Result<Option<Anchor>, Failure> {
     let Some(source) = council else { return policy.map(read_file).transpose() };
     let is_place = source.is_dir() || source.to_str().is_some_and(is_url);
-    let anchor = if is_place { read_history(source)?.into() } else { parse_file(source, Failure::False)? };
+    let anchor =
+        if is_place { read_history(source)?.into() } else { parse_file(source, Failure::Malformed)? };
 
     match anchor.history() {
         Some(history) => check_network(history, source, network)?,
@@ -88,11 +90,11 @@ pub(crate) fn read(
 
 /// Reads a file with a history or a policy.
 pub(crate) fn read_file(path: &Path) -> Result<Anchor, Failure> {
-    parse_file(path, Failure::Unreachable)
+    parse_file(path, |message| Failure::io(path, &ErrorKind::InvalidData.into(), message))
 }
 
 /// The two flags have different exit codes for a `malformed` file.
-fn parse_file(path: &Path, malformed: fn(String) -> Failure) -> Result<Anchor, Failure> {
+fn parse_file(path: &Path, malformed: impl FnOnce(String) -> Failure) -> Result<Anchor, Failure> {
     let content = files::read_bounded(path, MAX_HISTORY_BYTES, "history or policy")?;
     Anchor::of_file(&content, &names::shown(path)).map_err(|failure| malformed(failure.message().into()))
 }
@@ -102,7 +104,7 @@ pub(crate) fn policy_for(anchor: &Anchor, note: &Note) -> Result<Policy, Failure
     // The checkpoint of an empty log names no epoch.
     let checkpoint =
         Checkpoint::parse(note.text()).ok().filter(|checkpoint| checkpoint.size() != TreeSize::EMPTY);
-    let rule = anchor.rule(checkpoint.as_ref())?.map_err(Failure::False)?;
+    let rule = anchor.rule(checkpoint.as_ref())?.map_err(Failure::CheckFailed)?;
     Ok(rule.witnesses.as_ref().unwrap_or(&rule.policy).clone())
 }
 

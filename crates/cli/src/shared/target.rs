@@ -167,7 +167,7 @@ impl Context {
         let is_writer = invocation.writes_to(source);
         let must_stop = must_agree || (is_writer && !invocation.overrides_pin);
         let stop_if = |must_stop: bool, failure: Failure| {
-            if must_stop && !failure.may_pass() {
+            if must_stop && !failure.is_inconclusive() {
                 return Err(failure);
             }
             tell_once(failure.message());
@@ -208,7 +208,11 @@ impl Context {
         let owns_url = |known: &Known<'_>| known.has_url && (known.place == 0) == (likeliest.place == 0);
         if likeliest.has_url && !found.is_some_and(owns_url) {
             if must_stop {
-                return Err(Failure::False(other_network(&likeliest.history, &shown, "; nothing was sent")));
+                return Err(Failure::CheckFailed(other_network(
+                    &likeliest.history,
+                    &shown,
+                    "; nothing was sent",
+                )));
             } else if !invocation.overrides_pin {
                 tell_once(&format!("warning: {}", other_network(&likeliest.history, &shown, " at its URL")));
             }

@@ -176,7 +176,7 @@ pub(crate) async fn fetch(client: &Client) -> Option<WriterPolicy> {
     struct Summary {
         writers: WriterPolicy,
     }
-    let body = client.get(&Query::Summary.path()).await.ok()?.success().ok()?;
+    let body = client.get(&Query::Summary.path()).await.ok()?;
     serde_json::from_slice::<Summary>(&body).ok().map(|summary| summary.writers)
 }
 

@@ -5,10 +5,12 @@ use std::fmt;
 use jurat_text::printable;
 use serde::Deserialize;
 
+use super::Refusal;
 use crate::outgoing::TlsError;
 
 /// An error from a request to a node.
 #[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum ClientError {
     /// The address is not a valid node address.
     #[error("{0}")]
@@ -26,7 +28,7 @@ pub enum ClientError {
     },
     /// The node refused the request, or can't serve it now.
     #[error(transparent)]
-    Refused(#[from] Problem),
+    Refused(#[from] Refusal),
     /// The answer does not have the form expected at this path.
     #[error("the node's answer makes no sense: {0}")]
     Nonsense(String),
@@ -35,8 +37,17 @@ pub enum ClientError {
     Receipt(String),
 }
 
+impl ClientError {
+    /// Returns the server's refusal, with its status and `Retry-After`, if that is the error.
+    #[must_use]
+    pub const fn refusal(&self) -> Option<&Refusal> {
+        if let Self::Refused(refusal) = self { Some(refusal) } else { None }
+    }
+}
+
 /// A problem reported by a node (RFC 9457).
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[non_exhaustive]
 pub struct Problem {
     /// Title, which is the same for every problem of this kind.
     pub title: String,

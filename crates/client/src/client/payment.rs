@@ -7,7 +7,7 @@ use jurat_crypto::{Difficulty, Digest, KeyCache, NonceSearch, NonceWidth, TapeHa
 use jurat_log::{Attestation, Entry, OpaqueOperation, leaf_hash};
 use jurat_trust::stamp_preimage;
 
-use super::{Client, ClientError, Question, Reply};
+use super::{Answer, Client, ClientError, Request};
 use crate::solving::solve;
 
 /// Highest price that is paid, in zero bits. It is above that of the largest request of `jurat attest`.
@@ -15,25 +15,25 @@ const MAX_PRICE: u32 = 26;
 
 impl Client {
     /// Sends a request, and repeats it with a stamp for as long as the node raises its price.
-    pub(super) async fn ask_and_pay(&self, question: Question<'_>) -> Result<Reply, ClientError> {
-        let mut reply = self.ask(question.clone()).await?;
+    pub(super) async fn ask_and_pay(&self, question: Request<'_>) -> Result<Answer, ClientError> {
+        let mut answer = self.ask(question.clone()).await?;
         let mut paid = 0;
-        while reply.answer.status == StatusCode::PAYMENT_REQUIRED
-            && let Some(price) = reply.answer.price().filter(|price| (paid + 1..=MAX_PRICE).contains(price))
+        while answer.status == StatusCode::PAYMENT_REQUIRED
+            && let Some(price) = answer.price().filter(|price| (paid + 1..=MAX_PRICE).contains(price))
             && let Some(leaves) = leaves_of(&question)
             && let Ok(Some(nonce)) = jurat_os::runtime::unblock(move || stamp(&leaves, price)).await
         {
             let separator = if question.path.contains('?') { '&' } else { '?' };
             let path = format!("{}{separator}stamp={nonce}", question.path);
-            reply = self.ask(Question { path: &path, ..question.clone() }).await?;
+            answer = self.ask(Request { path: &path, ..question.clone() }).await?;
             paid = price;
         }
-        Ok(reply)
+        Ok(answer)
     }
 }
 
 /// Returns the leaf hashes of a submission's entries, or `None` for another request.
-fn leaves_of(question: &Question<'_>) -> Option<Vec<Digest>> {
+fn leaves_of(question: &Request<'_>) -> Option<Vec<Digest>> {
     let (content_type, body): &(&str, Bytes) = question.body.as_ref()?;
     match (question.path.split('?').next()?, *content_type) {
         ("/api/v1/attestations", _) => {

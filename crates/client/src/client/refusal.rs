@@ -2,9 +2,7 @@
 
 use std::time::Duration;
 
-use hyper::body::Bytes;
-
-use super::{Answer, ClientError, Problem};
+use super::Problem;
 
 /// A response with an error status, from a node or from a proxy in front of it.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -15,7 +13,7 @@ pub struct Refusal {
 }
 
 impl Refusal {
-    #[doc(hidden)]
+    /// Wraps a problem that came inside a response, such as that of one entry among several.
     #[must_use]
     pub const fn new(problem: Problem, retry_after: Option<Duration>) -> Self {
         Self { problem, retry_after }
@@ -27,7 +25,19 @@ impl Refusal {
         self.problem.status
     }
 
-    /// Returns the kind of problem, such as `allowance used up`. A node's titles never change, so compare them freely.
+    /// Returns the cause, if it is one that a program may handle.
+    #[must_use]
+    pub fn kind(&self) -> RefusalKind {
+        self.problem.kind()
+    }
+
+    /// Returns true if the same request may succeed later, or at another node.
+    #[must_use]
+    pub const fn may_pass(&self) -> bool {
+        self.problem.may_pass()
+    }
+
+    /// Returns the title of the problem, such as `allowance used up`. A node's titles never change, so compare them freely.
     /// If the response isn't a node's, the title only repeats the status.
     #[must_use]
     pub fn title(&self) -> &str {
@@ -47,36 +57,42 @@ impl Refusal {
     }
 }
 
-impl From<Refusal> for ClientError {
-    fn from(refusal: Refusal) -> Self {
-        Self::Refused(refusal.problem)
-    }
-}
-
-/// An [`Answer`] with its header `Retry-After`.
-#[derive(Debug)]
+/// The cause of a [`Refusal`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct Reply {
-    /// The status and the body.
-    pub answer: Answer,
-    /// The delay that the header asks for.
-    pub retry_after: Option<Duration>,
+pub enum RefusalKind {
+    /// A quota or rate limit is used up. [`Refusal::retry_after`] may say for how long.
+    Quota,
+    /// The node asks for a proof of work, or for a harder one than the client computes unasked.
+    StampNeeded,
+    /// The log takes only known writers, so the key has to be enrolled.
+    UnknownWriter,
+    /// The log takes no captions or names from this writer. A private statement has none.
+    NoFreeText,
+    /// The key was retired, rotated or revoked.
+    KeyNotInUse,
+    /// The node has too much work. Try again.
+    Overloaded,
+    /// The node doesn't serve this route, as a follower doesn't serve the registry.
+    NoSuchPath,
+    /// Any other cause, which the status and the title tell.
+    Other,
 }
 
-impl Reply {
-    /// Returns the body of a successful response, or the refusal.
-    pub fn success(self) -> Result<Bytes, Refusal> {
-        if self.answer.status.is_success() { Ok(self.answer.body) } else { Err(self.refusal()) }
-    }
-
-    /// Reads the response as a refusal, whatever its status.
+impl Problem {
+    /// Returns the cause, if it is one that a program may handle.
     #[must_use]
-    pub fn refusal(&self) -> Refusal {
-        let mut problem = self.answer.problem();
-        // RFC 9457 lets a problem leave out its status.
-        if problem.status == 0 {
-            problem.status = self.answer.status.as_u16();
+    pub fn kind(&self) -> RefusalKind {
+        // A title is the code of a problem, and never changes.
+        match (self.status, self.title.as_str()) {
+            (429, _) => RefusalKind::Quota,
+            (402, _) => RefusalKind::StampNeeded,
+            (_, "not a known writer") => RefusalKind::UnknownWriter,
+            (_, "no free text") => RefusalKind::NoFreeText,
+            (_, "the key is not in use") => RefusalKind::KeyNotInUse,
+            (_, "overloaded") => RefusalKind::Overloaded,
+            (_, "no such path") => RefusalKind::NoSuchPath,
+            _ => RefusalKind::Other,
         }
-        Refusal::new(problem, self.retry_after)
     }
 }

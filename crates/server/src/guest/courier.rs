@@ -203,7 +203,7 @@ impl Courier {
         if status.is_success() {
             return Ok(body);
         }
-        let reason = Answer { status, body }.problem().to_string();
+        let reason = Answer::new(status, body).refusal().to_string();
         let reason: String =
             reason.chars().filter(|letter| !letter.is_control()).take(REASON_CHARS).collect();
         Err(match status {

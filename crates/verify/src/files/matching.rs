@@ -63,7 +63,7 @@ impl Verifier {
         let mut verdicts = Vec::new();
         survey.verify(&[PinnedLog::new(self.clone())], &|_| {}, |verdict| verdicts.push(verdict))?;
         if verdicts.is_empty() {
-            return Err(Failure::Unreachable(format!("{} has no file to check", names::shown(dir.as_ref()))));
+            return Err(Failure::NotFound(format!("{} has no file to check", names::shown(dir.as_ref()))));
         }
         Ok(verdicts)
     }
@@ -142,12 +142,10 @@ impl<'a> Matcher<'a> {
     pub(crate) fn assess(&mut self, target: &Target) -> Result<(Option<Digest>, Vec<Assessment>), Failure> {
         let Target { file, named, .. } = target;
         if let Some(problem) = &target.problem {
-            return Err(Failure::Unreachable(problem.clone()));
+            return Err(Failure::Local(problem.clone()));
         }
         if let Some(ListedFile::Unreadable(reason)) = target.listed {
-            return Err(Failure::Unreachable(format!(
-                "it was not compared with its line in the list: {reason}"
-            )));
+            return Err(Failure::Local(format!("it was not compared with its line in the list: {reason}")));
         }
         if let (Some(listed), Some(ListedFile::Compared)) = (target.digest, target.listed) {
             let present = self.hashes.file(file)?;

@@ -289,12 +289,12 @@ impl<'a> Collector<'a> {
     /// checked afterwards, as a reader would.
     fn add_subject(&mut self, subject: &Digest) -> Result<Vec<Attestation>, Failure> {
         let proven = self.node.proof(subject, &self.lookup.log.checkpoint)?.proven;
-        let proof = SubjectProof::parse(proven.proof.as_bytes()).map_err(Failure::unreachable)?;
+        let proof = SubjectProof::parse(proven.proof.as_bytes()).map_err(Failure::bad_response)?;
         let first = proof.claim().map(|entries| entries.first.value());
         let count = proof.claim().map_or(0, |entries| entries.count);
         let count = usize::try_from(count).ok().filter(|count| *count <= MAX_ENTRIES);
         let count = count.ok_or_else(|| {
-            Failure::Unreachable(format!("the log has more than {MAX_ENTRIES} entries about {subject}"))
+            Failure::Unsupported(format!("the log has more than {MAX_ENTRIES} entries about {subject}"))
         })?;
         self.contents
             .proofs
@@ -323,7 +323,7 @@ impl<'a> Collector<'a> {
     /// Proves a receipt's entry under the pack's checkpoint, unless the same members have signed both.
     fn add_inclusion(&mut self, receipt: &[u8]) -> Result<(), Failure> {
         let log = &self.lookup.log;
-        let receipt = Receipt::parse(receipt).map_err(Failure::unreachable)?;
+        let receipt = Receipt::parse(receipt).map_err(Failure::bad_response)?;
         if checkpoint(receipt.checkpoint()).is_some_and(|own| inclusion::is_needed(&own, &log.checkpoint)) {
             let proof = InclusionProof::generate(&log.reader, receipt.index(), log.checkpoint.size());
             self.contents.inclusions.insert(receipt.index().value(), proof.map_err(prove_failure)?);
@@ -349,7 +349,7 @@ impl<'a> Collector<'a> {
     fn earliest_receipt(&self, index: u64, attestation: &Attestation) -> Result<Vec<u8>, Failure> {
         let mut candidates: Vec<_> = read_kept(self.kept, index).collect();
 
-        let index = LeafIndex::new(index).map_err(Failure::unreachable)?;
+        let index = LeafIndex::new(index).map_err(Failure::bad_response)?;
         let leaf = Entry::Attestation(attestation.clone()).leaf_hash();
         let size_of = |bytes: &[u8]| {
             let receipt = Receipt::parse(bytes)

@@ -265,7 +265,7 @@ fn begin(contents: &Contents, anchor: &Anchor) -> Result<Recording, Failure> {
     let records = contents.records.clone();
     let mut keys = Keys::new(checkpoint.clone(), time);
     keys.prove_with(move |subject| {
-        records.get(subject).cloned().ok_or_else(|| Failure::unreachable("the pack lacks the record"))
+        records.get(subject).cloned().ok_or_else(|| Failure::Incomplete("the pack lacks the record".into()))
     });
     Ok(Recording {
         keys: scope.has_keys.then_some(keys),
@@ -291,7 +291,7 @@ fn under_anchor<T>(
     endorsement: fn(&mut T) -> &mut Endorsement,
 ) -> Result<(T, Arc<Rule>), Failure> {
     let checkpoint = checkpoint(note);
-    let rule = anchor.rule(checkpoint.as_ref())?.map_err(Failure::False)?;
+    let rule = anchor.rule(checkpoint.as_ref())?.map_err(Failure::CheckFailed)?;
     let failed = match verify(&rule) {
         Ok(mut verified) => {
             let note = Note::parse(note.as_bytes()).map_err(wrong)?;
@@ -312,16 +312,16 @@ fn under_anchor<T>(
     // The packer can't know which witnesses a reader will demand, and these cosign only some checkpoints.
     let lacks_cosignatures = matches!(failed, Failed::Endorsement(EndorsementError::NoQuorum { .. }));
     if lacks_cosignatures && !has_only_members(rule.witnesses.as_ref().unwrap_or(&rule.policy)) {
-        return Err(Failure::Unreachable(format!(
+        return Err(Failure::Incomplete(format!(
             "{failed}; your policy demands outside witnesses, so ask for a pack that was made with that policy"
         )));
     }
     let failed = anchor.explain(&failed, checkpoint.as_ref());
-    Err(if failed.checked { Failure::False(failed.reason) } else { Failure::Unreachable(failed.reason) })
+    Err(if failed.checked { Failure::CheckFailed(failed.reason) } else { Failure::Incomplete(failed.reason) })
 }
 
 fn wrong(reason: impl std::fmt::Display) -> Failure {
-    Failure::False(reason.to_string())
+    Failure::CheckFailed(reason.to_string())
 }
 
 #[cfg(test)]

@@ -93,7 +93,7 @@ impl Answers for Recording {
         } else {
             Some(format!("the proof about {subject}"))
         };
-        Partial::new(indexes, lacking.map(|proof| Failure::Unreachable(lacked_by_pack(&proof))))
+        Partial::new(indexes, lacking.map(|proof| Failure::Incomplete(lacked_by_pack(&proof))))
     }
 
     fn covers(&self, subject: &Digest) -> bool {
@@ -103,8 +103,8 @@ impl Answers for Recording {
     fn attestation(&self, index: u64) -> Result<Attestation, Failure> {
         match (self.entries.get(&index), self.redacted.get(&index)) {
             (Some(entry), _) => Ok(entry.genuine.attestation.clone()),
-            (None, Some(stand_in)) => Err(Failure::Unreachable(withheld_warning(stand_in))),
-            (None, None) => Err(Failure::Unreachable(format!("the pack has no entry {index}"))),
+            (None, Some(stand_in)) => Err(Failure::Incomplete(withheld_warning(stand_in))),
+            (None, None) => Err(Failure::Incomplete(format!("the pack has no entry {index}"))),
         }
     }
 

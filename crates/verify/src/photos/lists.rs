@@ -38,7 +38,7 @@ fn claimed_size(source: &dyn Source) -> Result<u64, Failure> {
     let note = source.get("checkpoint", MAX_NOTE_BYTES)?.and_then(|bytes| Note::parse(&bytes).ok());
     let checkpoint = note.and_then(|note| Checkpoint::parse(note.text()).ok());
     Ok(checkpoint
-        .ok_or_else(|| Failure::unreachable("it has no checkpoint that can be read"))?
+        .ok_or_else(|| Failure::BadResponse("it has no checkpoint that can be read".into()))?
         .size()
         .value())
 }
@@ -55,7 +55,8 @@ pub fn scan_photos_of(
     federation: Option<&FederationId>,
     visit: &mut dyn FnMut(Rows<'_>),
 ) -> Result<usize, Failure> {
-    let hints = signers(node)?.ok_or_else(|| Failure::unreachable("the node serves no lists of photos"))?;
+    let hints =
+        signers(node)?.ok_or_else(|| Failure::Unsupported("the node serves no lists of photos".into()))?;
     let colleagues = hints.signers.iter().filter(|signer| Some(&signer.federation) == federation);
     read(node, &hints, PhotoKind::Photo, &colleagues.filter_map(key_of).chain([key]).collect(), visit)
 }
@@ -99,7 +100,7 @@ impl Download<'_> {
         loop {
             let from = after.map_or_else(String::new, |after: u64| format!("&after={after}"));
             let page = self.get(&format!("{route}?{query}{from}"), PHOTO_PAGE_ROWS * Row::BYTES)?;
-            let page = page.ok_or_else(|| Failure::Unreachable(format!("it does not serve {route}")))?;
+            let page = page.ok_or_else(|| Failure::Unsupported(format!("it does not serve {route}")))?;
             let rows = self.show(&page)?;
             if rows.len() < PHOTO_PAGE_ROWS {
                 return Ok(());
@@ -140,7 +141,9 @@ impl Download<'_> {
     fn request(&mut self) -> Result<&dyn Source, Failure> {
         self.requests += 1;
         if self.requests > MAX_REQUESTS || self.rows > MAX_ROWS {
-            return Err(Failure::unreachable("its lists of photos are too long: search fewer signers"));
+            return Err(Failure::Unsupported(
+                "its lists of photos are too long: search fewer signers".into(),
+            ));
         }
         Ok(self.source)
     }
@@ -154,5 +157,5 @@ impl Download<'_> {
 }
 
 fn nonsense(error: impl std::fmt::Display) -> Failure {
-    Failure::Unreachable(format!("its lists of photos make no sense: {error}"))
+    Failure::BadResponse(format!("its lists of photos make no sense: {error}"))
 }

@@ -160,7 +160,7 @@ impl Originals {
 /// Reads a file that is small enough to be decoded.
 pub fn read_picture(path: &Path) -> Result<Vec<u8>, Failure> {
     if path.metadata().is_ok_and(|file| file.len() > MAX_FILE_BYTES) {
-        return Err(Failure::False(format!("{}: {}", names::shown(path), Error::FileTooLarge)));
+        return Err(Failure::Malformed(format!("{}: {}", names::shown(path), Error::FileTooLarge)));
     }
     Ok(files::read_content(path, usize::try_from(MAX_FILE_BYTES).unwrap_or_default(), "picture")?)
 }

@@ -41,8 +41,8 @@ impl PhotoSource {
             Some(hints) => hints,
             None if self.may_replay => return self.scan_entries(visit).map(|()| true),
             None => {
-                return Err(Failure::unreachable(
-                    "it serves no complete lists of photos: ask another node, or read its whole log",
+                return Err(Failure::Incomplete(
+                    "it serves no complete lists of photos: ask another node, or read its whole log".into(),
                 ));
             }
         };
@@ -75,7 +75,7 @@ impl PhotoSource {
                 && searched(verifier, lookup, attestation.attestor().key(), index).is_some()
                 && let Some(row) = row_of(&photo, index)
             {
-                visit(list.kind, Rows::parse(&row.to_bytes()).map_err(Failure::unreachable)?);
+                visit(list.kind, Rows::parse(&row.to_bytes()).map_err(Failure::bad_response)?);
             }
             Ok(())
         })
@@ -215,7 +215,7 @@ fn receipt_of(
     if let Some(found) = served.and_then(checked) {
         return Ok(Some(found));
     }
-    let leaf = LeafIndex::new(index).map_err(Failure::unreachable)?;
+    let leaf = LeafIndex::new(index).map_err(Failure::bad_response)?;
     let proof = InclusionProof::generate(&log.reader, leaf, log.checkpoint.size()).map_err(prove_failure)?;
     Ok(checked(Receipt::new(attestation, leaf, proof, &log.note).to_string()))
 }

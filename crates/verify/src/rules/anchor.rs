@@ -176,7 +176,7 @@ impl Anchor {
             let policy = read_saved_text(content, Policy::parse);
             policy
                 .map(Self::from)
-                .map_err(|error| Failure::False(format!("neither a history nor a policy: {error}")))
+                .map_err(|error| Failure::Malformed(format!("neither a history nor a policy: {error}")))
         };
         parsed.map_err(|failure| failure.map(|reason| format!("{name} is {}", without_values(&reason))))
     }
@@ -235,9 +235,10 @@ impl Anchor {
         match self.signers() {
             Signers::Policy(policy) => Ok(policy.clone()),
             Signers::Council(history) => {
-                let policy =
-                    history.policy_of(history.epoch()).map_err(|error| Failure::False(error.to_string()))?;
-                policy.ok_or_else(|| Failure::False("the council has no policy".into()))
+                let policy = history
+                    .policy_of(history.epoch())
+                    .map_err(|error| Failure::Malformed(error.to_string()))?;
+                policy.ok_or_else(|| Failure::Malformed("the council has no policy".into()))
             }
         }
     }
@@ -266,10 +267,10 @@ impl Anchor {
     pub fn extend(&mut self, offered: CouncilHistory) -> Result<(), Failure> {
         let Some(known) = self.history() else { return Ok(()) };
         if offered.genesis().network() != known.genesis().network() {
-            return Err(Failure::False("it belongs to another network than your council".into()));
+            return Err(Failure::Rejected("it belongs to another network than your council".into()));
         }
         if let Some(epoch) = first_conflict(known, &offered) {
-            return Err(Failure::False(format!(
+            return Err(Failure::Fork(format!(
                 "the source's history of the council conflicts with yours at the end of epoch {epoch}: {}, and ask \
                  the council's members",
                 Advice::KeepBoth
@@ -287,9 +288,9 @@ impl Anchor {
     pub fn endorse(&self, note: &Note) -> Result<(Endorsement, Option<CosignedTimes>), Failure> {
         let about = |reason: String| format!("the checkpoint: {reason}");
         let checkpoint = Checkpoint::parse(note.text()).ok();
-        let rule = self.rule(checkpoint.as_ref())?.map_err(|reason| Failure::False(about(reason)))?;
+        let rule = self.rule(checkpoint.as_ref())?.map_err(|reason| Failure::CheckFailed(about(reason)))?;
         let refusal = |FailedCheck { reason, checked, .. }| {
-            if checked { Failure::False(about(reason)) } else { Failure::Unreachable(about(reason)) }
+            if checked { Failure::CheckFailed(about(reason)) } else { Failure::Incomplete(about(reason)) }
         };
         let mut endorsement =
             rule.check(note).map_err(|error| refusal(self.explain(&error.into(), checkpoint.as_ref())))?;
@@ -329,7 +330,7 @@ impl Anchor {
         if let Some(known) = rules.get(&epoch) {
             return Ok(Ok(known.clone()));
         }
-        let policy = history.policy_of(epoch).map_err(Failure::unreachable)?;
+        let policy = history.policy_of(epoch).map_err(Failure::internal)?;
         let council = Some((epoch, history.genesis().network().to_string()));
         let Some(policy) = policy else { return Ok(Err(format!("no policy of epoch {epoch}"))) };
         let witnesses = self.witnesses.as_ref().map(|witnesses| witnesses.policy(&policy)).transpose()?;
@@ -427,13 +428,13 @@ pub fn parse_history(json: &[u8]) -> Result<CouncilHistory, Failure> {
     // A history contains its genesis as a JSON member; a genesis alone has no member of that name.
     if !json.windows(HISTORY_MEMBER.len()).any(|text| text == HISTORY_MEMBER) {
         let not_one = |error: &dyn std::fmt::Display| {
-            Failure::False(format!("neither a genesis nor a council's history: {error}"))
+            Failure::Malformed(format!("neither a genesis nor a council's history: {error}"))
         };
         let genesis: Genesis = serde_json::from_slice(json).map_err(|error| not_one(&error))?;
         return CouncilHistory::new(genesis).map_err(|error| not_one(&error));
     }
     CouncilHistory::from_json(json).map_err(|error| {
-        Failure::False(format!("not valid: {error}; take a fresh copy from a node's /api/v1/council"))
+        Failure::Malformed(format!("not valid: {error}; take a fresh copy from a node's /api/v1/council"))
     })
 }
 

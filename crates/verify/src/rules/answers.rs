@@ -245,7 +245,7 @@ impl dyn Answers + '_ {
         if !is_own {
             let answer = self.keys().and_then(|keys| keys.administers(claim.by.key(), signer).ok());
             federation = answer.ok_or_else(|| {
-                Failure::Unreachable(format!(
+                Failure::Incomplete(format!(
                     "another key withdraws it in entry {index}, and this source can't say whether that is an admin of \
                      the signer's federation; {}",
                     Advice::Replay

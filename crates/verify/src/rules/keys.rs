@@ -233,7 +233,7 @@ impl Keys {
         let holder_of = |key: &VerifyingKey| {
             let proven = self.membership(&key.into()).map(|known| known.holder);
             let known = proven.or_else(|| Some(holder(self.key(key)?.answer)));
-            known.ok_or_else(|| Failure::unreachable("this source can't say whose key it is"))
+            known.ok_or_else(|| Failure::Incomplete("this source can't say whose key it is".into()))
         };
         let Some((federation, _)) = holder_of(signer)? else { return Ok(None) };
         let is_admin = holder_of(other)?.is_some_and(|(id, role)| id == federation && role == KeyRole::Admin);

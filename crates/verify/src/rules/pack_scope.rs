@@ -48,8 +48,8 @@ impl PackScope {
         if self.is_complete() {
             return Ok(());
         }
-        Err(Failure::unreachable(
-            "it lacks withheld entries, which could say anything; get a pack from another node",
+        Err(Failure::Incomplete(
+            "it lacks withheld entries, which could say anything; get a pack from another node".into(),
         ))
     }
 }

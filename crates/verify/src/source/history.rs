@@ -20,8 +20,9 @@ impl Anchor {
 pub(crate) fn history_at(source: &dyn Source) -> Result<CouncilHistory, Failure> {
     for path in ["api/v1/council", "council.json", "genesis.json"] {
         if let Some(json) = source.get(path, MAX_HISTORY_BYTES)? {
-            return parse_history(&json).map_err(|failure| failure.about(&path));
+            return parse_history(&json)
+                .map_err(|failure| Failure::CheckFailed(format!("{path}: {failure}")));
         }
     }
-    Err(Failure::unreachable("the source has no history of its council"))
+    Err(Failure::Incomplete("the source has no history of its council".into()))
 }

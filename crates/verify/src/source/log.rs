@@ -138,12 +138,12 @@ impl Verifier {
         let (Ok(known), Some(source)) = (&earlier.lookup, &earlier.source) else { return Ok(None) };
         let later = self.ask_shared(source.clone());
         if let Some(conflict) = later.conflict() {
-            return Err(Failure::unreachable(conflict));
+            return Err(conflict.clone());
         }
         let Ok(lookup) = &later.lookup else { return Ok(None) };
         match lookup.has_in_history(&known.log.checkpoint) {
             Ok(true) => Ok(Some(later)),
-            Ok(false) => Err(Failure::False(format!(
+            Ok(false) => Err(Failure::Fork(format!(
                 "the log has forked: its checkpoints at sizes {} and {} are both signed, but conflict",
                 known.size(),
                 lookup.size()

@@ -186,7 +186,7 @@ impl Lookup {
         if let Some(anchor) = anchor
             && !anchor.endorse(&lookup.log.note)?.0.extensions_agreed
         {
-            return Err(Failure::unreachable(jurat_log::Failed::NotAgreed));
+            return Err(Failure::incomplete(jurat_log::Failed::NotAgreed));
         }
 
         // Records prove something only if the members vouch for the checkpoint.
@@ -217,11 +217,11 @@ impl Lookup {
 
     /// Returns the reason why no answer is complete, if the log is known to have a larger checkpoint.
     pub fn lag(&self) -> Option<Failure> {
-        if let Some(reason) = self.setback() {
-            return Some(Failure::Unreachable(reason));
+        if let Some(failure) = self.setback() {
+            return Some(failure);
         }
         (self.size() < self.target).then(|| {
-            Failure::Unreachable(format!(
+            Failure::Stale(format!(
                 "the node shows {}, but the log has at least {}; try again, or ask another node",
                 counts::entries(self.size()),
                 self.target
@@ -229,8 +229,8 @@ impl Lookup {
         })
     }
 
-    /// Returns a warning if the log is shorter than the client remembers.
-    pub(crate) fn setback(&self) -> Option<String> {
+    /// Returns the failure of a log that is shorter than the client remembers.
+    pub(crate) fn setback(&self) -> Option<Failure> {
         (self.size() < self.remembered).then(|| shorter_log(self.size(), self.remembered))
     }
 
@@ -238,7 +238,7 @@ impl Lookup {
     pub(crate) fn relied_on<T>(lookup: Option<&Self>, work: impl FnOnce() -> T) -> Partial<T> {
         match lookup {
             Some(lookup) => lookup.gaps.during("the source has left something out", work),
-            None => Partial::new(work(), Some(Failure::unreachable("the log can't be opened"))),
+            None => Partial::new(work(), Some(Failure::Incomplete("the log can't be opened".into()))),
         }
     }
 
@@ -273,8 +273,8 @@ impl Lookup {
         if let Some(reason) = self.superseded {
             return Some(reason.into());
         }
-        if let Some(reason) = self.setback() {
-            return Some(reason);
+        if let Some(failure) = self.setback() {
+            return Some(failure.to_string());
         }
         let is_stale = is_stale(self.as_of?, now);
         let as_of = self.as_of().filter(|_| is_stale)?;
@@ -332,8 +332,8 @@ impl Lookup {
         let item = self.item(index)?;
         match (Entry::decode(&item), self.log.redaction(&item)) {
             (Ok(Entry::Attestation(attestation)), _) => Ok(attestation),
-            (_, Some(erased)) if erased.decision().is_some() => Err(Failure::Unreachable(erased.to_string())),
-            (_, Some(withheld)) => Err(Failure::Unreachable(withheld_warning(&withheld))),
+            (_, Some(erased)) if erased.decision().is_some() => Err(Failure::Incomplete(erased.to_string())),
+            (_, Some(withheld)) => Err(Failure::Incomplete(withheld_warning(&withheld))),
             _ => Err(no_attestation(index)),
         }
     }
@@ -451,7 +451,7 @@ impl Answers for Lookup {
     }
 
     fn entries_about(&self, subject: &Digest, preferred: Option<&Vkey>) -> Partial<Vec<u64>> {
-        let gap = |reason: &str| Failure::Unreachable(format!("{reason}; {}", Advice::Replay));
+        let gap = |reason: &str| Failure::Incomplete(format!("{reason}; {}", Advice::Replay));
         let (indexes, gap) = match &self.claims {
             EntrySource::All(seen) => (seen.about(subject), None),
             EntrySource::Partial(seen) => (seen.about(subject), Some(gap("only parts of the log were read"))),
@@ -527,5 +527,5 @@ pub(crate) fn is_stale(as_of: UnixMillis, now: UnixMillis) -> bool {
 }
 
 fn no_attestation(index: u64) -> Failure {
-    Failure::Unreachable(format!("the checkpoint covers no attestation at index {index}"))
+    Failure::Incomplete(format!("the checkpoint covers no attestation at index {index}"))
 }

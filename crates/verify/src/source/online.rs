@@ -12,7 +12,7 @@ use std::{
 };
 
 use jurat_client::{
-    Client, ClientError, Problem, Refusal, Servers,
+    Client, Request, Servers,
     download::{self, DownloadError, Getter},
     outgoing::{Outgoing, OutgoingConfig},
 };
@@ -53,7 +53,6 @@ pub struct Location {
     kept: Option<Arc<Mutex<Option<KeptView>>>>,
     /// Only a command, a call or a view remembers a timeout. Any other location tries every request.
     outage: Option<Outage>,
-    reports_refusals: bool,
 }
 
 #[derive(Debug)]
@@ -76,15 +75,8 @@ impl Location {
             Some(log) => parse_place(log)?,
             None => download::Source::Directory(log.into()),
         };
-        let outgoing = Outgoing::new(&OutgoingConfig::default(), TIMEOUT).map_err(Failure::unreachable)?;
+        let outgoing = Outgoing::new(&OutgoingConfig::default(), TIMEOUT).map_err(Failure::local)?;
         Self::start(place, Getter::new(outgoing, TIMEOUT), None)
-    }
-
-    /// Reports a request that a server refuses as [`Failure::Refused`], with its status, title and `Retry-After`. Without
-    /// this, a refusal is `Unreachable` or `False`, and has only a message.
-    #[must_use]
-    pub fn with_refusals(self) -> Self {
-        Self { reports_refusals: true, ..self }
     }
 
     fn start(place: download::Source, getter: Getter, client: Option<Client>) -> Result<Self, Failure> {
@@ -98,7 +90,6 @@ impl Location {
             workers: Arc::new(Workers::start()?),
             kept: None,
             outage: None,
-            reports_refusals: false,
         })
     }
 
@@ -140,7 +131,7 @@ impl Location {
         let probe = self.outage.as_ref().and(self.client.clone());
         let is_frozen = async move {
             let Some(client) = probe else { return false };
-            client.get("/checkpoint").await.is_err()
+            client.send(Request::get("/checkpoint")).await.is_err()
         };
         let request = Box::pin(request);
         self.workers.run(async move {
@@ -222,7 +213,7 @@ impl Location {
 
     /// Returns the client of all nodes, in the user's order.
     pub fn client(&self) -> Result<&Client, Failure> {
-        self.client.as_ref().ok_or_else(|| Failure::unreachable("a directory answers no questions"))
+        self.client.as_ref().ok_or_else(|| Failure::Unsupported("a directory answers no questions".into()))
     }
 
     /// Starts a request on the thread that owns this location's connections.
@@ -238,17 +229,15 @@ fn parse_place(text: &str) -> Result<download::Source, Failure> {
 impl Source for Location {
     fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, Failure> {
         let (getter, place, path) = (self.getter.clone(), self.place.clone(), path.to_owned());
-        let got = self.request(async move {
+        self.request(async move {
             getter.get_exact(&place, &path, limit).await.map_err(|DownloadError { failure, refusal }| {
-                let failure =
-                    Failure::Unreachable(format!("can't read the log at {place}: {}", failure.error));
+                let message = format!("can't read the log at {place}: {}", failure.error);
                 match refusal {
-                    Some(refusal) => failure.caused_by(refusal),
-                    None => failure,
+                    Some(refusal) => Failure::Refused { refusal: refusal.into(), is_indirect: true, message },
+                    None => Failure::Unreachable { message },
                 }
             })
-        });
-        got.map_err(|failure| self.report(failure))
+        })
     }
 
     fn get_if_any(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, Failure> {
@@ -256,47 +245,12 @@ impl Source for Location {
     }
 
     fn ask(&self, path: &str) -> Result<Vec<u8>, Failure> {
-        self.ask_exactly(path).map_err(|failure| self.report(failure))
-    }
-
-    fn ask_exactly(&self, path: &str) -> Result<Vec<u8>, Failure> {
         let client = self.client()?.clone();
         let path = format!("/{path}");
-        self.request(async move { Ok(client.get_reply(&path).await?.success()?.into()) })
-    }
-
-    fn report(&self, failure: Failure) -> Failure {
-        if self.reports_refusals { failure } else { failure.into_plain() }
+        self.request(async move { Ok(client.get(&path).await?.into()) })
     }
 
     fn polled_view(&self, anchor: Option<&Anchor>) -> Option<Result<View, Failure>> {
         self.client.is_some().then(|| self.view(anchor))
-    }
-}
-
-/// A request that may succeed later is `Unreachable`, and a refused one `False`.
-impl From<ClientError> for Failure {
-    fn from(error: ClientError) -> Self {
-        match error {
-            ClientError::Address(message) => Self::Usage(message),
-            ClientError::Refused(problem) => problem.into(),
-            ClientError::Receipt(message) => Self::False(message),
-            ClientError::Tls(_) | ClientError::Unreachable { .. } | ClientError::Nonsense(_) => {
-                Self::unreachable(error)
-            }
-        }
-    }
-}
-
-impl From<Refusal> for Failure {
-    fn from(refusal: Refusal) -> Self {
-        Self::from(refusal.problem().clone()).caused_by(refusal)
-    }
-}
-
-impl From<Problem> for Failure {
-    fn from(problem: Problem) -> Self {
-        let message = problem.to_string();
-        if problem.may_pass() { Self::Unreachable(message) } else { Self::False(message) }
     }
 }

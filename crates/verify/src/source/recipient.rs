@@ -111,7 +111,7 @@ impl KeyLoss {
     /// A key's end counts at any age, but an all-clear only if it is recent.
     fn unless_stale(report: &KeyReport, staleness: Option<String>) -> Result<Option<Self>, Failure> {
         match (Self::by_report(report), staleness) {
-            (None, Some(staleness)) => Err(Failure::Unreachable(staleness)),
+            (None, Some(staleness)) => Err(Failure::Stale(staleness)),
             (gone, _) => Ok(gone),
         }
     }
@@ -137,7 +137,8 @@ fn replayed(
     key: &VerifyingKey,
 ) -> Result<(KeyReport, Option<String>), Failure> {
     let lookup = Lookup::replay(source, &Anchor::from(history.clone()), history)?;
-    let log = lookup.replayed().ok_or_else(|| Failure::unreachable("it gives no proof about the key"))?;
+    let log =
+        lookup.replayed().ok_or_else(|| Failure::Incomplete("it gives no proof about the key".into()))?;
     Ok((log.registry.key_report(&key.into()), lookup.present_staleness()))
 }
 
@@ -150,7 +151,7 @@ fn recorded(
     let note = Tiles::new(source.clone()).newest(|note| anchor.endorse(note).is_ok())?;
     let (endorsement, _) = anchor.endorse(&note)?;
     if !endorsement.extensions_agreed {
-        return Err(Failure::unreachable(jurat_log::Failed::NotAgreed));
+        return Err(Failure::incomplete(jurat_log::Failed::NotAgreed));
     }
     let recency = anchor.recency(&endorsement);
     let staleness = recency.staleness_of_saved_proof(SystemTime::now());
@@ -159,5 +160,5 @@ fn recorded(
     let node = Node::new(source.clone());
     let records = Records::new(checkpoint.clone(), move |subject| node.proof(subject, &checkpoint));
     let report = records.report(&key.into(), as_of);
-    Ok((report.ok_or_else(|| Failure::unreachable("it gives no proof about the key"))?, staleness))
+    Ok((report.ok_or_else(|| Failure::Incomplete("it gives no proof about the key".into()))?, staleness))
 }

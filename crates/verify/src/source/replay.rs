@@ -36,19 +36,20 @@ impl Replayed {
         visit: &mut dyn FnMut(u64, &[u8]),
     ) -> Result<Self, Failure> {
         if !anchor.endorse(&opened.note)?.0.extensions_agreed {
-            return Err(Failure::False(format!(
+            return Err(Failure::Rejected(format!(
                 "the policy proves nothing about the registry: that takes cosignatures (type 0x04) by a quorum of the \
                  council's own members; use the council's policy, or {}",
                 Advice::UseHistory
             )));
         }
-        let stamp = BatchStamp::of(&opened.checkpoint).map_err(|error| Failure::False(error.to_string()))?;
+        let stamp =
+            BatchStamp::of(&opened.checkpoint).map_err(|error| Failure::CheckFailed(error.to_string()))?;
         let stamp = stamp.ok_or_else(|| {
-            Failure::False(
+            Failure::Rejected(
                 "the checkpoint certifies no registry: this is not the log of a Jurat council".into(),
             )
         })?;
-        let began = history.genesis().registry().map_err(|error| Failure::False(error.to_string()))?;
+        let began = history.genesis().registry().map_err(|error| Failure::CheckFailed(error.to_string()))?;
         let mut fold = Fold::new(began, history);
         for index in 0..opened.bundles() {
             let first = index * jurat_log::TILE_WIDTH as u64;
@@ -56,7 +57,7 @@ impl Replayed {
                 visit(place, &entry);
                 fold.take_item(opened, place, &entry)?;
                 if stamp.epoch > history.epoch().0 && fold.registry.version() >= RulesVersion::FOURTH {
-                    return Err(Failure::Unreachable(format!(
+                    return Err(Failure::Incomplete(format!(
                         "the log is in epoch {}, and the council's history ends in epoch {}: the registry's votes depend \
                          on it, so give a newer council.json",
                         stamp.epoch,
@@ -65,7 +66,7 @@ impl Replayed {
                 }
                 // The old rules would misjudge the following entries, and call an honest log false.
                 if let Some(rules) = fold.registry.later_rules() {
-                    return Err(Failure::Unreachable(format!(
+                    return Err(Failure::Unsupported(format!(
                         "the log adopted version {rules} of the registry's rules, which this program doesn't know: \
                          install a newer one"
                     )));
@@ -80,7 +81,7 @@ impl Replayed {
             ));
         }
         if batch.is_some_and(|(sequence, _)| sequence > stamp.sequence) {
-            return Err(Failure::False(
+            return Err(Failure::CheckFailed(
                 "the log has operations of later batches than its checkpoint's".into(),
             ));
         }
@@ -89,7 +90,7 @@ impl Replayed {
         registry.set_roster(history.roster(Epoch(changes as u64)));
         registry
             .advance(OrderedTime(stamp.time.0))
-            .map_err(|error| Failure::False(format!("the checkpoint's time: {error}")))?;
+            .map_err(|error| Failure::CheckFailed(format!("the checkpoint's time: {error}")))?;
         let checkpoint = opened.checkpoint.clone();
         Ok(Self { registry, checkpoint, stamp, operations, refusals, refused, withheld, standings })
     }

@@ -45,15 +45,16 @@ fn is_witnessed(note: &Note) -> bool {
 
 /// Parses the checkpoint of a log that is not empty.
 fn with_entries(bytes: &[u8]) -> Result<Note, Failure> {
-    let note = Note::parse(bytes).map_err(|error| Failure::False(format!("the checkpoint: {error}")))?;
+    let note =
+        Note::parse(bytes).map_err(|error| Failure::CheckFailed(format!("the checkpoint: {error}")))?;
     if parse(&note)?.size() == TreeSize::EMPTY {
-        return Err(Failure::Unreachable("the log is empty: nothing in it is certified yet".into()));
+        return Err(Failure::Incomplete("the log is empty: nothing in it is certified yet".into()));
     }
     Ok(note)
 }
 
 fn parse(note: &Note) -> Result<Checkpoint, Failure> {
-    Checkpoint::parse(note.text()).map_err(|error| Failure::False(format!("the checkpoint: {error}")))
+    Checkpoint::parse(note.text()).map_err(|error| Failure::CheckFailed(format!("the checkpoint: {error}")))
 }
 
 impl OpenedLog {
@@ -145,11 +146,11 @@ impl OpenedLog {
 
         let has = format!("the log has {} at this checkpoint", counts::entries(self.size()));
         if self.awaits_witnesses(size) {
-            return Err(Failure::Unreachable(format!(
+            return Err(Failure::Incomplete(format!(
                 "{has}; the node has more, and waits for its witnesses to cosign them: try again"
             )));
         }
-        Err(Failure::False(has))
+        Err(Failure::Rejected(has))
     }
 
     /// Returns true if the source says that the council has certified a size that its served checkpoint doesn't reach.
@@ -166,7 +167,7 @@ impl OpenedLog {
         let mut entries = self.bundle(index / width)?;
         let place = usize::try_from(index % width).unwrap_or(usize::MAX);
         if place >= entries.len() {
-            return Err(Failure::Unreachable(format!("the log has no entry {index}")));
+            return Err(Failure::NotFound(format!("the log has no entry {index}")));
         }
         Ok(entries.swap_remove(place))
     }
@@ -200,7 +201,7 @@ impl Tiles {
         let bytes = self.fetch("checkpoint", MAX_NOTE_BYTES)?;
         let bytes = bytes.or_else(|| self.checksum_database());
         let bytes = bytes.ok_or_else(|| {
-            Failure::Unreachable(
+            Failure::Incomplete(
                 "there is no checkpoint: this is not a log, or nothing in it is certified yet, or its witnesses have not cosigned".into(),
             )
         })?;
@@ -231,7 +232,7 @@ impl Tiles {
         let answer = json.map(|json| serde_json::from_slice(&json).map(|answer: Answer| answer.receipt));
         answer
             .transpose()
-            .map_err(|error| Failure::Unreachable(format!("the node's receipt makes no sense: {error}")))
+            .map_err(|error| Failure::BadResponse(format!("the node's receipt makes no sense: {error}")))
     }
 }
 
@@ -254,13 +255,10 @@ impl Fetch for Tiles {
 /// Tells something that can't be read from something that does not match the checkpoint.
 fn read_failure(error: &ReadError<Failure>) -> Failure {
     match error {
-        #[cfg(feature = "online")]
-        ReadError::Fetch { error: Failure::Refused { refusal, .. }, .. } => {
-            Failure::unreachable(error).caused_by((**refusal).clone())
-        }
-        ReadError::Fetch { .. } => Failure::Unreachable(error.to_string()),
-        ReadError::Missing(_) => Failure::Unreachable(format!("{error}; it is pruned or incomplete")),
-        _ => Failure::False(error.to_string()),
+        ReadError::Fetch { error: cause, .. } => cause.clone().into_inconclusive().map(|_| error.to_string()),
+        ReadError::Forked { .. } => Failure::Fork(error.to_string()),
+        ReadError::Missing(_) => Failure::Incomplete(format!("{error}; it is pruned or incomplete")),
+        _ => Failure::CheckFailed(error.to_string()),
     }
 }
 
@@ -268,7 +266,7 @@ fn read_failure(error: &ReadError<Failure>) -> Failure {
 pub fn proof_failure(error: TiledNodesError<ReadError<Failure>>) -> Failure {
     match error {
         TiledNodesError::Read(_, error) => read_failure(&error),
-        error => Failure::False(error.to_string()),
+        error => Failure::CheckFailed(error.to_string()),
     }
 }
 
@@ -276,6 +274,6 @@ pub fn proof_failure(error: TiledNodesError<ReadError<Failure>>) -> Failure {
 pub fn prove_failure(error: ProveError<TiledNodesError<ReadError<Failure>>>) -> Failure {
     match error {
         ProveError::Nodes(error) => proof_failure(error),
-        ProveError::Impossible(error) => Failure::False(error.to_string()),
+        ProveError::Impossible(error) => Failure::Rejected(error.to_string()),
     }
 }

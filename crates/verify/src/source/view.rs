@@ -104,8 +104,9 @@ impl Candidate {
     /// Returns the node's history of its council. The genesis is only the node's word.
     pub fn history(&self) -> Result<CouncilHistory, Failure> {
         let fetch = || {
-            CouncilHistory::from_json(&self.source.ask("api/v1/council")?)
-                .map_err(|error| Failure::False(format!("the node's council history is not valid: {error}")))
+            CouncilHistory::from_json(&self.source.ask("api/v1/council")?).map_err(|error| {
+                Failure::CheckFailed(format!("the node's council history is not valid: {error}"))
+            })
         };
         self.history.get_or_init(fetch).clone()
     }
@@ -337,7 +338,7 @@ impl View {
         let opened = node.opened.get_or_init(|| match node.open_under(self.anchor()?, needs) {
             Ok(lookup) => Ok(self.compare_with_memory(lookup).snapshot()),
             Err(_) if self.0.ranking.is_empty && self.0.remembered > 0 => {
-                Err(Failure::Unreachable(shorter_log(0, self.0.remembered)))
+                Err(shorter_log(0, self.0.remembered))
             }
             Err(failure) => Err(failure),
         });

@@ -105,8 +105,8 @@ impl Watch {
     /// Reads the new entries, and reports the key's in order. Returns the time up to which the log is then known, if the
     /// anchor proves one: a source that is more than an hour behind may be holding entries back.
     ///
-    /// After [`Failure::Unreachable`], the next call continues where this one stopped. [`Failure::False`] means a fork
-    /// or an altered entry.
+    /// After a failure that [may pass](Failure::may_pass), the next call continues where this one stopped. An
+    /// [alarm](Failure::is_alarm) means a fork or an altered entry.
     pub fn poll(&mut self, mut report: impl FnMut(Sighting)) -> Result<Option<SystemTime>, Failure> {
         let mut reported = self.reported.take();
         let as_of = self.read(

@@ -39,7 +39,7 @@ fn a_checkpoint_alone_is_refused_as_it_is_in_a_receipt() {
             .map(|telling| anchor_of(telling).unwrap().endorse(&note_in(telling).unwrap()).map(drop));
         assert_eq!(honest, Ok(()), "{}", it.name);
         // A history that is too old says nothing against the checkpoint.
-        assert_eq!(matches!(lie.unwrap_err(), Failure::False(_)), it.lie.expect["checked"], "{}", it.name);
+        assert_eq!(lie.unwrap_err().is_alarm(), it.lie.expect["checked"], "{}", it.name);
     }
 }
 
@@ -102,14 +102,14 @@ fn a_sources_history_is_verified_under_each_of_its_names() {
     let at = |path: &str, json: &[u8]| history_at(&Routes([(path.into(), json.into())].into()));
     for path in ["api/v1/council", "council.json"] {
         assert!(at(path, it.honest.bytes("history")).is_ok());
-        assert!(matches!(at(path, it.lie.bytes("history")), Err(Failure::False(_))));
+        assert!(matches!(at(path, it.lie.bytes("history")), Err(Failure::CheckFailed(_))));
     }
-    assert!(matches!(at("checkpoint", b""), Err(Failure::Unreachable(_))));
+    assert!(matches!(at("checkpoint", b""), Err(Failure::Incomplete(_))));
 
     let genesis = parse_history(it.honest.bytes("history")).unwrap().genesis().clone();
     let json = serde_json::to_string(&genesis).unwrap();
     assert_eq!(at("genesis.json", json.as_bytes()), Ok(CouncilHistory::new(genesis).unwrap()));
-    assert!(matches!(at("genesis.json", json.replace("m3", "m2").as_bytes()), Err(Failure::False(_))));
+    assert!(matches!(at("genesis.json", json.replace("m3", "m2").as_bytes()), Err(Failure::CheckFailed(_))));
 }
 
 /// A view that was polled for one anchor serves another only if they are the same.
@@ -186,10 +186,10 @@ fn a_failing_source_has_no_history_and_a_text_that_is_no_note_has_no_witnesses()
 
     impl crate::Source for Down {
         fn get(&self, _path: &str, _limit: usize) -> Result<Option<Vec<u8>>, Failure> {
-            Err(Failure::Unreachable("down".into()))
+            Err(Failure::unreachable("down"))
         }
     }
-    assert_eq!(history_at(&Down), Err(Failure::Unreachable("down".into())));
+    assert_eq!(history_at(&Down), Err(Failure::unreachable("down")));
 
     let (witnessed, _) = receipts("one required witness too few");
     let (anchor, note) = (anchor_of(&witnessed).unwrap(), note_in(&witnessed).unwrap());

@@ -56,7 +56,7 @@ fn attestation_of(telling: &Telling) -> Attestation {
 fn a_log_is_opened_only_at_a_checkpoint_that_a_quorum_has_signed() {
     let it = table::named("nodes", "a checkpoint that two of four have cosigned");
     for open in [at_node, at_copy] {
-        assert!(open(&it.honest).is_ok() && matches!(open(&it.lie), Err(Failure::False(_))));
+        assert!(open(&it.honest).is_ok() && matches!(open(&it.lie), Err(Failure::CheckFailed(_))));
     }
     // A reader of the tiles doesn't rely on the subject map.
     let it = table::named("nodes", "a subject map that no quorum has signed");
@@ -267,7 +267,7 @@ fn a_replay_refuses_a_registry_that_does_not_follow_from_the_log() {
         Verifier::new(story.log.history.clone().into()).replay(story.log.serve(None)).failure().cloned()
     });
     assert!(
-        matches!(&failures, [None, Some(Failure::False(reason))] if reason.contains("the council certified"))
+        matches!(&failures, [None, Some(Failure::CheckFailed(reason))] if reason.contains("the council certified"))
     );
 }
 

@@ -115,7 +115,7 @@ fn a_replay_exposes_a_council_that_omits_alters_or_adds_a_record() {
         story.log.certify(batch);
 
         let log = Verifier::new(story.log.history.clone().into()).replay(story.log.serve(None));
-        assert!(matches!(log.failure(), Some(Failure::False(_))), "{log:?}");
+        assert!(matches!(log.failure(), Some(Failure::CheckFailed(_))), "{log:?}");
     }
 }
 

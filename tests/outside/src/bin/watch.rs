@@ -2,7 +2,7 @@
 
 use std::{env, error::Error, fs, thread, time::Duration};
 
-use jurat_verify::{Anchor, Failure, Location, Vkey, Watch};
+use jurat_verify::{Anchor, Location, Vkey, Watch};
 
 pub fn main() -> Result<(), Box<dyn Error>> {
     let [_, key, log] = &env::args().collect::<Vec<_>>()[..] else { Err("give VKEY LOG")? };
@@ -13,7 +13,7 @@ pub fn main() -> Result<(), Box<dyn Error>> {
         match watch.poll(|sighting| println!("{sighting}")) {
             Ok(Some(as_of)) if as_of.elapsed().unwrap_or_default() < Duration::from_hours(1) => {}
             Ok(_) => eprintln!("the source is stale, and may be holding entries back"),
-            Err(Failure::Unreachable(reason)) => eprintln!("{reason}; trying again"),
+            Err(failure) if failure.may_pass() => eprintln!("{failure}; trying again"),
             Err(fork) => return Err(fork.into()),
         }
         thread::sleep(Duration::from_secs(2));

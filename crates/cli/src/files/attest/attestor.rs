@@ -46,5 +46,5 @@ pub(crate) async fn attest_one(
     let attester = Attester::new(attestor.signer.clone(), Context::default().council(&client.nodes(), None)?);
     let file = file.to_owned();
     let saved = tokio::task::spawn_blocking(move || attester.attest_file(file, &Claim::plain().with_names()));
-    saved.await.map_err(Failure::unreachable)?.map(Attested::from)
+    saved.await.map_err(Failure::internal)?.map(Attested::from)
 }

@@ -37,18 +37,18 @@ pub(super) fn run(
         (None, 1..) => Ok(()),
         // It may be a further statement, or the withdrawal of a listed one.
         _ if has_gap => {
-            Err(Failure::Unreachable("a withheld entry may match; search another copy of the log".into()))
+            Err(Failure::Incomplete("a withheld entry may match; search another copy of the log".into()))
         }
-        (Some(list), 1..) => Err(Failure::False(format!(
+        (Some(list), 1..) => Err(Failure::CheckFailed(format!(
             "statements that stand for {watched}, and that {list} lacks: {count}"
         ))),
-        _ if !is_proven => Err(Failure::Unreachable(format!(
+        _ if !is_proven => Err(Failure::Incomplete(format!(
             "can't tell what {watched} has signed lately: the log is not proven to be up to date; try another node"
         ))),
         (Some(list), _) => {
             output.say(&format!("nothing stands for {watched} besides the files in {list}"));
             Ok(())
         }
-        (None, _) => Err(Failure::False("nothing found for this federation".into())),
+        (None, _) => Err(Failure::CheckFailed("nothing found for this federation".into())),
     }
 }

@@ -82,7 +82,7 @@ pub(super) fn run(
 
         let mut warnings = Vec::new();
         match poll(&mut warnings) {
-            Err(Failure::Unreachable(reason)) => warnings.push(format!("{reason}; trying again")),
+            Err(failure) if failure.is_inconclusive() => warnings.push(format!("{failure}; trying again")),
             polled => drop(polled?),
         }
         output.written()?;

@@ -75,12 +75,12 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
 
     let searched = coverage.photos;
     match fatal {
-        Some(failure) => Err(Failure::unreachable(failure)),
+        Some(failure) => Err(failure.into_inconclusive()),
         None if !similar.photos.is_empty() => Ok(()),
-        None if has_bad_news => Err(Failure::False(format!(
+        None if has_bad_news => Err(Failure::CheckFailed(format!(
             "no signed photo is known to match (photos searched: {searched}), which proves nothing"
         ))),
-        None => Err(Failure::False(format!(
+        None => Err(Failure::CheckFailed(format!(
             "no resemblance found (photos searched: {searched}), which proves nothing: a tight crop or a heavy edit escapes \
              the search, and a source can leave photos out; if the photo is only a part of the copy, as in a feed or a \
              collage, crop the copy to it and search again"

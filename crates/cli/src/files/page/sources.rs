@@ -3,6 +3,7 @@
 use std::{net::IpAddr, time::Duration};
 
 use hyper::Uri;
+use jurat_client::Request;
 use jurat_log::Note;
 use jurat_verify::Anchor;
 
@@ -76,8 +77,8 @@ fn is_mixed_content(url: &str) -> bool {
 /// Finds out whether a URL serves the anchor's log. The page verifies every answer, so this only catches mistakes.
 async fn probe(url: &str, anchor: Option<&Anchor>) -> Result<(), Failure> {
     let client = Client::new(url, TIMEOUT)?.alone();
-    let no_log = || Failure::Unreachable("there is no log at this URL".into());
-    let body = client.get("/checkpoint").await?.success().map_err(|_| no_log())?;
+    let no_log = || Failure::NotFound("there is no log at this URL".into());
+    let body = client.send(Request::get("/checkpoint")).await?.success().map_err(|_| no_log())?;
     Note::parse(&body).map_err(|_| no_log())?;
     let Some(anchor) = anchor else { return Ok(()) };
 
@@ -85,13 +86,16 @@ async fn probe(url: &str, anchor: Option<&Anchor>) -> Result<(), Failure> {
     let text = String::from_utf8_lossy(&body);
     let served = text.lines().next().unwrap_or_default();
     if !anchor.present_policy()?.origins().any(|origin| origin.as_str() == served) {
-        return Err(Failure::False(format!("it serves another log, {served}")));
+        return Err(Failure::Rejected(format!("it serves another log, {served}")));
     }
     if let Some(ours) = anchor.history()
         && let Ok(theirs) = fetch_history(&client).await
         && theirs.genesis().network() != ours.genesis().network()
     {
-        return Err(Failure::False(format!("it belongs to another network, {}", theirs.genesis().network())));
+        return Err(Failure::Rejected(format!(
+            "it belongs to another network, {}",
+            theirs.genesis().network()
+        )));
     }
     Ok(())
 }

@@ -76,7 +76,7 @@ pub(super) fn read(paths: &[PathBuf], language: Option<&str>, output: Output) ->
 }
 
 fn built_in() -> Result<Vec<Table>, Failure> {
-    serde_json::from_str(jurat_pages::text_tables()).map_err(Failure::unreachable)
+    serde_json::from_str(jurat_pages::text_tables()).map_err(Failure::internal)
 }
 
 impl Table {

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, ffi::OsString, path::Path, sync::mpsc, thread, time::Instant};
 
 use jurat_attest::nodes::nodes_in;
-use jurat_client::{Lapse, is_url};
+use jurat_client::{Lapse, Request, is_url};
 use jurat_council::CouncilHistory;
 use jurat_server::layout;
 use jurat_text::Command;
@@ -42,7 +42,7 @@ impl Sources {
         let mut all = Self { sources: Vec::new(), notes: Vec::new() };
         for (place, result) in typed.iter().zip(results) {
             match (result, url_in(place), &answered) {
-                (Err(Failure::Unreachable(reason)), Some(url), Some(history)) => {
+                (Err(reason), Some(url), Some(history)) if reason.is_inconclusive() => {
                     context.client(url, GRACE)?.servers().set_lapse(0, Some(Lapse::Failed));
                     all.notes.push(format!("{url} is remembered, but was not checked: {reason}"));
                     all.sources.push(Source {
@@ -88,7 +88,7 @@ fn is_mistyped(url: &str) -> bool {
         Some(
             crate::runtime()
                 .ok()?
-                .block_on(Client::new(url, GRACE).ok()?.get("/api/v1/council"))
+                .block_on(Client::new(url, GRACE).ok()?.send(Request::get("/api/v1/council")))
                 .ok()?
                 .status,
         )

@@ -19,7 +19,7 @@ pub(super) fn confirm(
     log: Option<&str>,
 ) -> Result<(), Failure> {
     let log = log.ok_or_else(|| {
-        Failure::Unreachable(
+        Failure::Incomplete(
             "no attestation names the file's SHA-256 digest, but this log may hold some that name files by other \
              digests alone; --log URL|DIR reads it and compares them"
                 .into(),
@@ -45,7 +45,7 @@ pub(super) fn confirm(
                     Some(false) => {}
                     None => unknown = unknown.or(Some(index)),
                     Some(true) => {
-                        return Err(Failure::False(format!(
+                        return Err(Failure::CheckFailed(format!(
                             "the file was attested by entry {index}, which names its SHA-512 digest"
                         )));
                     }
@@ -54,7 +54,7 @@ pub(super) fn confirm(
         }
     }
     unknown.map_or(Ok(()), |index| {
-        Err(Failure::Unreachable(format!(
+        Err(Failure::Incomplete(format!(
             "entry {index} may be about the file: it names one by neither SHA-256 nor SHA-512, or is not served"
         )))
     })

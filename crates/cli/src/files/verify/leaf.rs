@@ -81,9 +81,9 @@ pub(super) fn run(leaf: &Digest, receipt: &Path, trust: &Trust<'_>, output: Outp
             verdict.reason = Some(failed.reason);
             output.result(&verdict, || complaint);
             return Err(if verdict.checked {
-                Failure::False("the receipt does not hold".into())
+                Failure::CheckFailed("the receipt does not hold".into())
             } else {
-                Failure::Unreachable("the receipt can't be checked".into())
+                Failure::Incomplete("the receipt can't be checked".into())
             });
         }
     };

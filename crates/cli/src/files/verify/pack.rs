@@ -6,13 +6,14 @@ use jurat_text::names;
 use jurat_verify::{Log, Outcome, Verifier, rules::Report};
 
 use super::{lines::line, printing::Printer};
-use crate::Failure;
 
 /// Checks a pack against the reader's anchor, and its files against the `log` if that is asked.
 pub(super) fn judge(path: &Path, verifier: &Verifier, log: Option<&Log>, printer: &mut Printer<'_>) {
     let pack = match verifier.open_pack(path) {
         Ok(pack) => pack,
-        Err(Failure::False(reason)) => return printer.report(Report::bad(path, "pack", reason), None),
+        Err(failure) if failure.is_negative() => {
+            return printer.report(Report::bad(path, "pack", failure.to_string()), None);
+        }
         Err(failure) => return printer.report(Report::unchecked(path, "pack", failure.to_string()), None),
     };
 

@@ -42,7 +42,8 @@ pub(super) fn run(trust: &Trust<'_>, output: Output) -> Result<(), Failure> {
         Err(failure) => return give_up(&failure),
     };
     if let [only] = logs.as_slice()
-        && let Err(failure @ Failure::Unreachable(_)) = only.open()
+        && let Err(failure) = only.open()
+        && failure.is_inconclusive()
     {
         return give_up(&failure);
     }

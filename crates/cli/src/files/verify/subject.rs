@@ -105,9 +105,9 @@ pub(super) fn run(what: &Path, proof: &Path, trust: &Trust<'_>, output: Output) 
             verdict.reason = Some(failed.reason);
             output.result(&verdict, || complaint);
             return Err(if verdict.checked {
-                Failure::False("the proof does not hold".into())
+                Failure::CheckFailed("the proof does not hold".into())
             } else {
-                Failure::Unreachable("the proof can't be checked".into())
+                Failure::Incomplete("the proof can't be checked".into())
             });
         }
     };
@@ -118,7 +118,7 @@ pub(super) fn run(what: &Path, proof: &Path, trust: &Trust<'_>, output: Output) 
             absence::confirm(trust.context, what, &endorsement.checkpoint, arguments.log.as_deref())
         {
             let reason = failure.message().to_owned();
-            (verdict.proof_valid, verdict.checked) = (false, matches!(failure, Failure::False(_)));
+            (verdict.proof_valid, verdict.checked) = (false, failure.is_negative());
             let complaint = complaint(&names::shown(what), verdict.checked, "digests", &reason);
             (verdict.failed, verdict.reason) = (Some("digests"), Some(reason));
             output.result(&verdict, || complaint);
@@ -148,11 +148,11 @@ pub(super) fn run(what: &Path, proof: &Path, trust: &Trust<'_>, output: Output) 
         (None, true) => (format!("{file}: {text}"), Ok(())),
         (None, false) => {
             let advice = "nobody vouches for the file; give --absent if that is what you want to prove";
-            (format!("{file}: {text}"), Err(Failure::False(advice.into())))
+            (format!("{file}: {text}"), Err(Failure::CheckFailed(advice.into())))
         }
         (Some(entries), true) => {
             let reason = format!("the file was attested: first by entry {}", entries.first);
-            (format!("{file}: {text}"), Err(Failure::False(reason)))
+            (format!("{file}: {text}"), Err(Failure::CheckFailed(reason)))
         }
         (Some(_), false) => {
             let of_file = judge_file(what, &sha256, &anchor, trust, output)?;
@@ -201,7 +201,7 @@ fn conclude(verdict: &Verdict, trust: &Trust<'_>, output: Output) -> (String, Re
         (true, false) => {
             let reason = "a proof doesn't show who signed: add the receipt or --node, or --any-signer for the date alone";
             let answer = format!("{file}: CAN'T CHECK\n{}", line("reason", reason).trim_end());
-            (answer, Err(Failure::Unreachable(reason.into())))
+            (answer, Err(Failure::Incomplete(reason.into())))
         }
         (false, _) => Printer::new(trust, output).conclude(verdict),
     }

@@ -271,7 +271,7 @@ impl<'a> Trust<'a> {
             // A node of another log says nothing about the file.
             let checked = self.context.check_source(place, choice.pin.filter(|_| is_remembered));
             let checked = checked.inspect_err(|failure| tell_once(failure.message()));
-            opened = checked.map_err(Failure::unreachable).and(opened);
+            opened = checked.map_err(Failure::into_inconclusive).and(opened);
         }
 
         let known = verifier.anchor().epoch();
@@ -282,7 +282,7 @@ impl<'a> Trust<'a> {
             Err(failure) => Log::new(Err(failure), self.arguments.registry.is_some()),
         };
         if let Some(conflict) = log.conflict() {
-            return Err(Failure::unreachable(conflict));
+            return Err(conflict.clone().into_inconclusive());
         }
         if let Some(failure @ Failure::Usage(_)) = log.failure() {
             return Err(failure.clone());

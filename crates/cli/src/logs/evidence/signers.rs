@@ -59,7 +59,7 @@ fn policy_for(trust: &Signers, checkpoints: &[&Checkpoint]) -> Result<Policy, Fa
         Signers::Policy(policy) => Ok(policy.clone()),
         Signers::Council(history) => {
             let seats = checkpoints.iter().flat_map(|checkpoint| members_for(history, checkpoint));
-            listing(seats).map_err(Failure::unreachable)
+            listing(seats).map_err(Failure::internal)
         }
     }
 }

@@ -122,7 +122,7 @@ fn subject_root(log: &OpenedLog, output: Output) -> Result<SubjectRoot, Failure>
             }));
         }
         keys.extend(SubjectBatch::of_subjects(&subjects).keys());
-        map.add(&mut NoPages, &SubjectBatch::of_keys(keys)).map_err(Failure::unreachable)?;
+        map.add(&mut NoPages, &SubjectBatch::of_keys(keys)).map_err(Failure::internal)?;
         progress.inc(1);
     }
     progress.finish_and_clear();

@@ -57,7 +57,7 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     let old_root = tree_root(&log.reader, old).map_err(proof_failure)?;
     let new_root = tree_root(&log.reader, new).map_err(proof_failure)?;
     let proof = ConsistencyProof::generate(&log.reader, old, new).map_err(prove_failure)?;
-    proof.verify(old, new, &old_root, &new_root).map_err(|error| Failure::False(error.to_string()))?;
+    proof.verify(old, new, &old_root, &new_root).map_err(|error| Failure::CheckFailed(error.to_string()))?;
     let shown = Proof {
         old_size: old.value(),
         old_root: old_root.to_string(),

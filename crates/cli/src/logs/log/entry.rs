@@ -38,7 +38,7 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     let log = arguments.log.open(context)?;
     let bytes = log.entry(arguments.index)?;
     let shown = tail::shown_in(&log.checkpoint, arguments.index, &bytes).map_err(|error| {
-        Failure::False(format!("entry {} is not one of a Jurat log: {error}", arguments.index))
+        Failure::Malformed(format!("entry {} is not one of a Jurat log: {error}", arguments.index))
     })?;
     let decoded = Entry::decode(&bytes);
     let attestation = match &decoded {

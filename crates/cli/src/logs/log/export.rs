@@ -56,7 +56,7 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     let anchor = context.required_target(&arguments.log.log, arguments.signers.read()?)?;
     let log = arguments.log.open_signed(context, Some(anchor))?;
     fs::create_dir(out)
-        .map_err(|error| Failure::Unreachable(format!("can't make {}: {error}", names::shown(out))))?;
+        .map_err(|error| Failure::io(out, &error, format!("can't make {}: {error}", names::shown(out))))?;
     let exported = copy(&log, out, output, &|| Ok(())).inspect_err(|_| {
         // Remove the incomplete copy that this command made. The original error is reported even if that fails.
         let _ = fs::remove_dir_all(out);
@@ -88,7 +88,7 @@ pub(crate) fn copy(
         warn_of_withheld(log, &entries, output);
         let mut bundle = Vec::new();
         for entry in &entries {
-            push_entry(&mut bundle, entry).map_err(|error| Failure::False(error.to_string()))?;
+            push_entry(&mut bundle, entry).map_err(|error| Failure::CheckFailed(error.to_string()))?;
         }
         if let Some(coord) = TileCoord::in_tree(TileKind::Entries, index, log.size()) {
             let is_whole = entries.iter().all(|entry| log.redaction(entry).is_none());
@@ -105,7 +105,7 @@ pub(crate) fn copy(
     bar.finish_and_clear();
     if edge.root() != *log.checkpoint.root() {
         // This can't happen, since each entry was checked against the checkpoint's tree.
-        return Err(Failure::False("the entries don't make the checkpoint's root".into()));
+        return Err(Failure::CheckFailed("the entries don't make the checkpoint's root".into()));
     }
     // The checkpoint comes last: a directory without it is not a log.
     write(out, "checkpoint", log.note.to_string().as_bytes())?;
@@ -119,8 +119,9 @@ pub(crate) fn copy(
 
 fn write(dir: &Path, path: &str, bytes: &[u8]) -> Result<(), Failure> {
     let path = dir.join(path);
-    let unwritable =
-        |error: std::io::Error| Failure::Unreachable(format!("can't write {}: {error}", names::shown(&path)));
+    let unwritable = |error: std::io::Error| {
+        Failure::io(&path, &error, format!("can't write {}: {error}", names::shown(&path)))
+    };
     fs::create_dir_all(path.parent().unwrap_or(dir)).map_err(unwritable)?;
     Ok(files::write_whole(&path, bytes)?)
 }

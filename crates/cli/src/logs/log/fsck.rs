@@ -88,20 +88,20 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 
 fn check_node(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let NodeDir { config, later, .. } = NodeDir::in_force(&arguments.dir)?;
-    let genesis = config.read_genesis().map_err(Failure::unreachable)?;
+    let genesis = config.read_genesis().map_err(Failure::local)?;
     let open = |vfs: Arc<dyn Vfs>| {
         DataDir::open_existing(vfs, &config.data, genesis.network())
-            .map_err(Failure::unreachable)?
+            .map_err(Failure::local)?
             .filter(|_| !is_unused(&config.data))
             .ok_or_else(|| {
                 let data = names::shown(&config.data);
-                Failure::Unreachable(format!(
+                Failure::Local(format!(
                     "there is no log in {data} yet: the node has not run here; {IF_IT_HAS_RUN}"
                 ))
             })
     };
     if let Some(denied) = denied_access(&config) {
-        return Err(Failure::Unreachable(denied));
+        return Err(Failure::Local(denied));
     }
     let is_rehearsal = !arguments.repair && other_owner(&config).is_some();
     if arguments.repair {
@@ -123,32 +123,29 @@ fn check_node(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let unrepaired = |left| RepairReport { repaired: 0, left, sources: Vec::new() };
     let RepairReport { mut repaired, left: mut checked, sources } = if let Err(error) = verified {
         if matches!(error, LogError::Disk(_)) {
-            return Err(Failure::unreachable(error));
+            return Err(Failure::local(error));
         }
         // Nothing may be written to a damaged index, or repaired to match its root.
         drop(dir);
         dir = open(Arc::new(ScratchFs::default()))?;
         let Some(Ok(FsckReport { head, .. })) = jurat_store::catch_damage(|| jurat_store::scrub(&dir)) else {
-            return Err(Failure::unreachable(error));
+            return Err(Failure::local(error));
         };
         let findings = vec![jurat_store::Finding { path: index.clone(), problem: error.to_string() }];
         unrepaired(FsckReport { head, findings, more: 0 })
     } else if arguments.repair {
         let runtime = crate::runtime()?;
         let copies = arguments.from.iter().map(|from| OtherCopy::new(from, &config, &runtime));
-        jurat_store::repair(&dir, &mut copies.collect::<Result<Vec<_>, _>>()?)
-            .map_err(Failure::unreachable)?
+        jurat_store::repair(&dir, &mut copies.collect::<Result<Vec<_>, _>>()?).map_err(Failure::local)?
     } else {
-        unrepaired(jurat_store::scrub(&dir).map_err(Failure::unreachable)?)
+        unrepaired(jurat_store::scrub(&dir).map_err(Failure::local)?)
     };
     // A damaged entry would make a sound index look wrong.
     if checked.findings.is_empty() {
-        checked = jurat_store::fsck(&dir).map_err(Failure::unreachable)?;
-        if arguments.repair
-            && LogStore::discard_damaged_tables(&dir, &checked).map_err(Failure::unreachable)?
-        {
+        checked = jurat_store::fsck(&dir).map_err(Failure::local)?;
+        if arguments.repair && LogStore::discard_damaged_tables(&dir, &checked).map_err(Failure::local)? {
             repaired += 1;
-            checked = jurat_store::fsck(&dir).map_err(Failure::unreachable)?;
+            checked = jurat_store::fsck(&dir).map_err(Failure::local)?;
         }
     }
     let finding = |finding: jurat_store::Finding| Finding { path: finding.path, problem: finding.problem };
@@ -162,11 +159,10 @@ fn check_node(arguments: &Arguments, output: Output) -> Result<(), Failure> {
             drop(dir);
             dir = open(Arc::new(ScratchFs::default()))?;
         }
-        let (store, state) = LogStore::open(&dir).map_err(Failure::unreachable)?;
+        let (store, state) = LogStore::open(&dir).map_err(Failure::local)?;
         let history = council(genesis, &state)?;
         let problems;
-        (checkpoints, problems) =
-            check_checkpoints(&store.reader(), &history).map_err(Failure::unreachable)?;
+        (checkpoints, problems) = check_checkpoints(&store.reader(), &history).map_err(Failure::local)?;
         findings.extend(problems.into_iter().map(|problem| Finding { path: index.clone(), problem }));
         if findings.is_empty() && later.is_synchronous(&config) && keeps_alone(&config, &history) {
             copy = Some(audit_copy(&config, &store.reader(), &history, arguments.repair));
@@ -223,21 +219,21 @@ fn check_node(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     };
     output.result(&report, || describe(&report, matches!(copy, Some(Err(_)))));
     if let (true, [finding]) = (is_unusable, &report.findings[..]) {
-        return Err(Failure::False(format!(
+        return Err(Failure::CheckFailed(format!(
             "the synchronous copy was not compared: {}: {}",
             finding.path.file_name().unwrap_or_default().display(),
             finding.problem
         )));
     }
     if let Some(Err(error)) = copy {
-        return Err(Failure::Unreachable(format!(
+        return Err(Failure::Local(format!(
             "the log is sound, but its synchronous copy can't be used: {error}"
         )));
     }
     match report.findings.len() {
         0 => Ok(()),
-        1 => Err(Failure::False(format!("{subject} is damaged, 1 finding; {advice}"))),
-        found => Err(Failure::False(format!(
+        1 => Err(Failure::CheckFailed(format!("{subject} is damaged, 1 finding; {advice}"))),
+        found => Err(Failure::CheckFailed(format!(
             "{subject} is damaged, {}; {advice}",
             counts::counted(found as u64 + report.more, "finding", "findings")
         ))),
@@ -254,10 +250,10 @@ fn keeps_alone(config: &Config, history: &CouncilHistory) -> bool {
 /// Returns the council's history that is stored with the log.
 fn council(genesis: Genesis, state: &[u8]) -> Result<CouncilHistory, Failure> {
     if state.is_empty() {
-        return CouncilHistory::new(genesis).map_err(Failure::unreachable);
+        return CouncilHistory::new(genesis).map_err(Failure::local);
     }
-    let position = State::position(state).map_err(Failure::unreachable)?;
-    CouncilHistory::decode(genesis, &position.council).map_err(Failure::unreachable)
+    let position = State::position(state).map_err(Failure::local)?;
+    CouncilHistory::decode(genesis, &position.council).map_err(Failure::local)
 }
 
 /// Checks every certified checkpoint: its quorum, and its root against the log's.

@@ -82,7 +82,7 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     let must_stop = !obstacles.is_empty() && !arguments.leave_out;
     output.complain_of(obstacles);
     if must_stop {
-        return Err(Failure::False(
+        return Err(Failure::Rejected(
             "nothing was imported; --leave-out goes on without the entries that can't be imported".into(),
         ));
     }
@@ -92,7 +92,7 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     // Bad news goes first, so that a run that is cut short clears nothing.
     let unguarded = import.submit_bad_news()?;
     if import.imported.refused > 0 && !arguments.leave_out {
-        return Err(Failure::False(
+        return Err(Failure::Rejected(
             "the node refused findings or withdrawals, so no other statement was imported; --leave-out goes on without \
              the statements that they name"
                 .into(),
@@ -117,7 +117,7 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     });
     match imported.refused {
         0 => Ok(()),
-        refused => Err(Failure::False(format!(
+        refused => Err(Failure::Rejected(format!(
             "{} refused",
             counts::counted(refused, "attestation was", "attestations were")
         ))),
@@ -222,9 +222,9 @@ async fn submit<'a>(
     }
     let body: String = attestations.iter().map(|attestation| attestation.to_envelope() + "\n").collect();
     let path = "/api/v1/attestations?wait=receipt";
-    let answer = client.post(path, "application/x-ndjson", body.into_bytes()).await?.success()?;
+    let answer = client.post(path, "application/x-ndjson", body.into_bytes()).await?;
     let nonsense = |error: &dyn std::fmt::Display| {
-        Failure::Unreachable(format!("the node's answer makes no sense: {error}"))
+        Failure::BadResponse(format!("the node's answer makes no sense: {error}"))
     };
     let mut answered = 0;
     for line in
@@ -243,7 +243,7 @@ async fn submit<'a>(
                 .is_some_and(|status| status >= 500 || status == 429) =>
             {
                 let detail = line.pointer("/error/detail").and_then(Value::as_str).unwrap_or_default();
-                return Err(Failure::Unreachable(format!("{detail}; run this again later")));
+                return Err(Failure::unreachable(format!("{detail}; run this again later")));
             }
             None => {
                 imported.refused += 1;

@@ -57,7 +57,7 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     let index = LeafIndex::new(arguments.index).map_err(|error| Failure::Usage(error.to_string()))?;
     let proof = InclusionProof::generate(&log.reader, index, log.size()).map_err(prove_failure)?;
     let (leaf, root) = (log.hash_of(&bytes), *log.checkpoint.root());
-    proof.verify(index, log.size(), &leaf, &root).map_err(|error| Failure::False(error.to_string()))?;
+    proof.verify(index, log.size(), &leaf, &root).map_err(|error| Failure::CheckFailed(error.to_string()))?;
     let shown = Proof {
         index: index.value(),
         leaf_hash: leaf.to_string(),

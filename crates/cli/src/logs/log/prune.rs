@@ -55,7 +55,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         return Err(Failure::Usage(message.into()));
     }
     if !dir.is_dir() {
-        return Err(Failure::Unreachable(format!(
+        return Err(Failure::Local(format!(
             "only a directory can be pruned, and {} is none",
             names::shown(dir)
         )));
@@ -89,6 +89,6 @@ fn remove(path: &Path) -> Result<bool, Failure> {
     match fs::remove_file(path) {
         Ok(()) => Ok(true),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(false),
-        Err(error) => Err(Failure::Unreachable(format!("can't remove {}: {error}", names::shown(path)))),
+        Err(error) => Err(Failure::io(path, &error, format!("can't remove {}: {error}", names::shown(path)))),
     }
 }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use clap::Args;
 use jurat_api::RedactedEntry;
+use jurat_client::Request;
 use jurat_council::{CouncilChange, LayoutError};
 use jurat_log::{
     BatchStamp, Checkpoint, Entry, Erasure, Note, OrderedTime, PrivateCommitment, Redaction, StandingEntry,
@@ -244,7 +245,7 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
             }
             if from < size {
                 show_entries(&source, note, from, output).map_err(|failure| {
-                    Failure::Unreachable(format!("the node's entries: {}", failure.message()))
+                    Failure::BadResponse(format!("the node's entries: {}", failure.message()))
                 })?;
             }
         }
@@ -264,7 +265,7 @@ fn checkpoint(
     source: &mut Tiles,
     runtime: &Runtime,
 ) -> Result<Option<(u64, Note)>, Failure> {
-    let answer = runtime.block_on(client.get("/checkpoint"))?;
+    let answer = runtime.block_on(client.send(Request::get("/checkpoint")))?;
     let body = match answer.status.as_u16() {
         404 => source.checksum_database(),
         _ => Some(answer.success()?.into()),
@@ -272,7 +273,7 @@ fn checkpoint(
     let Some(body) = body else { return Ok(None) };
 
     let nonsense =
-        |error: &dyn std::fmt::Display| Failure::Unreachable(format!("the node's checkpoint: {error}"));
+        |error: &dyn std::fmt::Display| Failure::BadResponse(format!("the node's checkpoint: {error}"));
     let note = Note::parse(&body).map_err(|error| nonsense(&error))?;
     let size = Checkpoint::parse(note.text()).map_err(|error| nonsense(&error))?.size();
     Ok(Some((size.value(), note)))
@@ -280,8 +281,8 @@ fn checkpoint(
 
 /// Fails if a node that serves no checkpoint has certified entries, since no output would suggest an empty log.
 async fn check_empty(client: &Client) -> Result<(), Failure> {
-    if client.get("/checkpoint?certified").await?.status.is_success() {
-        return Err(Failure::Unreachable(
+    if client.send(Request::get("/checkpoint?certified")).await?.status.is_success() {
+        return Err(Failure::Incomplete(
             "the node shows no entries until its witnesses have cosigned".into(),
         ));
     }
@@ -294,7 +295,7 @@ fn show_entries(source: &Tiles, note: &Note, from: u64, output: Output) -> Resul
     for bundle in from / width..log.bundles() {
         for (index, bytes) in (bundle * width..).zip(log.bundle(bundle)?).filter(|(index, _)| *index >= from)
         {
-            let shown = shown_in(&log.checkpoint, index, &bytes).map_err(Failure::unreachable)?;
+            let shown = shown_in(&log.checkpoint, index, &bytes).map_err(Failure::bad_response)?;
             output.result(&shown, || describe(&shown));
         }
     }

@@ -135,13 +135,14 @@ fn change_list(
         }
         Ok(file)
     });
-    let _lock =
-        lock.map_err(|error| Failure::Unreachable(format!("can't lock {}: {error}", names::shown(&path))))?;
-    let mut withheld = Withheld::read(&path).map_err(Failure::unreachable)?;
+    let _lock = lock.map_err(|error| {
+        Failure::io(&path, &error, format!("can't lock {}: {error}", names::shown(&path)))
+    })?;
+    let mut withheld = Withheld::read(&path).map_err(Failure::local)?;
     if let Some(reason) = reason {
         withheld.0.insert(index, reason.into());
     } else if withheld.0.remove(&index).is_none() {
-        return Err(Failure::False(format!("entry {index} is not withheld")));
+        return Err(Failure::Rejected(format!("entry {index} is not withheld")));
     } else {
         // Without this record, a solo node would take the shorter list for that of an old snapshot.
         let record = layout::RELEASED.path(config);
@@ -166,7 +167,7 @@ fn await_copy(node: &NodeDir, index: LeafIndex) -> Result<(), Failure> {
                 _ => return Ok(()),
             };
             if began.elapsed() >= COPY_TIMEOUT {
-                return Err(Failure::Unreachable(format!(
+                return Err(Failure::Incomplete(format!(
                     "the node withholds entry {index}, but its published copy may still have it: {obstacle}. The node \
                      keeps trying, and 'jurat status' warns until the entry is gone there"
                 )));
@@ -184,10 +185,10 @@ fn check_entry(dir: &Path, index: u64) -> Result<(), Failure> {
     let log = tiles.open(None)?;
     let entry = log.entry(index)?;
     if let Some(erased) = log.redaction(&entry) {
-        return Err(Failure::False(format!("{erased} already")));
+        return Err(Failure::Rejected(format!("{erased} already")));
     }
     if Erasure::decode(&entry).is_some() {
-        return Err(Failure::False(format!(
+        return Err(Failure::Rejected(format!(
             "entry {index} is a decision to erase, which has no text and stays public"
         )));
     }

@@ -124,7 +124,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     output.result(&pulled, || {
         format!("{log_size} records seen at {peer}: {accepted} accepted by {to}, {refused} refused, {skipped} skipped", peer = peer.0)
     });
-    if refused == 0 { Ok(()) } else { Err(Failure::False(format!("{refused} records were refused"))) }
+    if refused == 0 { Ok(()) } else { Err(Failure::Rejected(format!("{refused} records were refused"))) }
 }
 
 /// A simple peer. Its answers are used only once they are verified.
@@ -132,12 +132,12 @@ struct SimplePeer(Client);
 
 impl SimplePeer {
     async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, Failure> {
-        let answer = self.0.get(path).await?.success()?;
+        let answer = self.0.get(path).await?;
         serde_json::from_slice(&answer).map_err(|error| self.nonsense(&error))
     }
 
     fn nonsense(&self, error: &dyn std::fmt::Display) -> Failure {
-        Failure::Unreachable(format!("{}: the answer makes no sense: {error}", self.0))
+        Failure::BadResponse(format!("{}: the answer makes no sense: {error}", self.0))
     }
 
     /// Checks the peer's proof that `seen` is the beginning of its log of this size and root.
@@ -157,7 +157,7 @@ impl SimplePeer {
         if holds {
             return Ok(());
         }
-        Err(Failure::False(format!(
+        Err(Failure::Fork(format!(
             "{}: the log was rewritten: its {size} records with the root {root} do not begin with the {old} with \
              the root {}; nothing was taken. Keep both, and tell its operator",
             self.0,
@@ -215,10 +215,10 @@ async fn hand_in(
 async fn post(to: &Client, records: Vec<String>, pulled: &mut Pulled, output: Output) -> Result<(), Failure> {
     let count = records.len();
     let body = json!({ "records": records }).to_string().into_bytes();
-    let answer = to.post("/records", "application/json", body).await?.success()?;
+    let answer = to.post("/records", "application/json", body).await?;
     let answer: Value = serde_json::from_slice(&answer).unwrap_or_default();
     let answers = answer["records"].as_array().filter(|answers| answers.len() == count).ok_or_else(|| {
-        Failure::Unreachable(format!("{to}: the answer does not say what became of {count} records"))
+        Failure::BadResponse(format!("{to}: the answer does not say what became of {count} records"))
     })?;
     for answer in answers {
         let Some(error) = answer.get("error") else {
@@ -228,7 +228,7 @@ async fn post(to: &Client, records: Vec<String>, pulled: &mut Pulled, output: Ou
         let detail = error["detail"].as_str().unwrap_or("no reason given");
         // A record that may be submitted again later was not refused: the whole run can be repeated.
         if error["status"].as_u64().is_none_or(|status| status >= 500) {
-            return Err(Failure::Unreachable(format!("{to}: {detail}; run this again later")));
+            return Err(Failure::unreachable(format!("{to}: {detail}; run this again later")));
         }
         pulled.refused += 1;
         output.complain(&format!("refused: {detail}"));
@@ -238,7 +238,7 @@ async fn post(to: &Client, records: Vec<String>, pulled: &mut Pulled, output: Ou
 
 fn read_state(path: &std::path::Path) -> Result<Frontier, Failure> {
     let damaged = |error: &dyn std::fmt::Display| {
-        Failure::False(format!("{} is not the state of a simple peer: {error}", path.display()))
+        Failure::Malformed(format!("{} is not the state of a simple peer: {error}", path.display()))
     };
     let bytes = files::read_text(path, MAX_STATE_BYTES, "state of a simple peer")?;
     let PeerLog { log_size, roots } = serde_json::from_slice(&bytes).map_err(|error| damaged(&error))?;
@@ -252,5 +252,5 @@ fn write_state(path: &std::path::Path, seen: &Frontier) -> Result<(), Failure> {
         log_size: seen.size().value(),
         roots: seen.roots().iter().map(ToString::to_string).collect(),
     };
-    Ok(files::write_whole(path, &serde_json::to_vec(&state).map_err(Failure::unreachable)?)?)
+    Ok(files::write_whole(path, &serde_json::to_vec(&state).map_err(Failure::internal)?)?)
 }

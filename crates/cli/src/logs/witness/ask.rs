@@ -11,6 +11,7 @@ use std::{
 };
 
 use clap::Args;
+use jurat_client::Request;
 use jurat_log::{
     AddCheckpoint, Checkpoint, ConsistencyProof, Form, MAX_RECEIPT_BYTES, NotCosigned, Note, NoteSignature,
     Origin, Policy, Receipt, TreeSize, WitnessAnswer, WitnessAnswerError, WitnessClient, join_plain,
@@ -181,8 +182,8 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     };
     match lacking {
         0 => Ok(()),
-        _ if may_pass => Err(Failure::Unreachable(message)),
-        _ => Err(Failure::False(message)),
+        _ if may_pass => Err(Failure::unreachable(message)),
+        _ => Err(Failure::CheckFailed(message)),
     }
 }
 
@@ -210,7 +211,7 @@ impl Witnesses<'_> {
                     if self.complaints.insert(failure.message().to_owned()) {
                         self.output.complain(failure.message());
                     }
-                    if matches!(failure, Failure::Unreachable(_)) {
+                    if failure.is_inconclusive() {
                         self.has_lost_one = true;
                         continue;
                     }
@@ -227,7 +228,7 @@ fn group(paths: &[PathBuf], origin: &Origin) -> Result<BTreeMap<(TreeSize, Strin
     let mut groups: BTreeMap<(TreeSize, String), Group> = BTreeMap::new();
     for file in paths {
         let refused =
-            |error: &dyn std::fmt::Display| Failure::False(format!("{}: {error}", names::shown(file)));
+            |error: &dyn std::fmt::Display| Failure::Malformed(format!("{}: {error}", names::shown(file)));
         let receipt = read_receipt(file)?;
         let note = Note::parse(receipt.checkpoint().as_bytes()).map_err(|error| refused(&error))?;
         let checkpoint = parse(&note)?;
@@ -246,11 +247,11 @@ fn group(paths: &[PathBuf], origin: &Origin) -> Result<BTreeMap<(TreeSize, Strin
 
 fn read_receipt(file: &Path) -> Result<Receipt, Failure> {
     let bytes = restore_signed(files::read_bounded(file, MAX_RECEIPT_BYTES, "receipt")?, is_receipt);
-    Receipt::parse(&bytes).map_err(|error| Failure::False(format!("{}: {error}", names::shown(file))))
+    Receipt::parse(&bytes).map_err(|error| Failure::Malformed(format!("{}: {error}", names::shown(file))))
 }
 
 fn parse(note: &Note) -> Result<Checkpoint, Failure> {
-    Checkpoint::parse(note.text()).map_err(|error| Failure::False(error.to_string()))
+    Checkpoint::parse(note.text()).map_err(|error| Failure::Malformed(error.to_string()))
 }
 
 /// Sends the requests that a [`WitnessClient`] chooses.
@@ -298,9 +299,12 @@ impl<'a> Requester<'a> {
                 old => ConsistencyProof::generate(&self.log.reader, old, size).map_err(prove_failure)?,
             };
             let request = AddCheckpoint::brief(old, proof, &offered);
-            let request = request.map_err(|error| Failure::False(error.to_string()))?.to_string();
-            let answer =
-                self.runtime.block_on(witness.post("/add-checkpoint", "text/plain", request.into()))?;
+            let request = request.map_err(|error| Failure::CheckFailed(error.to_string()))?.to_string();
+            let answer = self.runtime.block_on(witness.send(Request::post(
+                "/add-checkpoint",
+                "text/plain",
+                request.into(),
+            )))?;
             let answered = client.answered(answer.status.as_u16(), &answer.body);
             if matches!(answered, Err(NotCosigned::Overtaken(_)))
                 && let Some(lines) = self.undated(witness, note)?
@@ -315,7 +319,8 @@ impl<'a> Requester<'a> {
 
     /// Asks for a cosignature on an earlier checkpoint. Returns `None` unless the witness is a member of the log.
     fn undated(&self, witness: &Client, note: &Note) -> Result<Option<Vec<NoteSignature>>, Failure> {
-        let request = witness.post(UNDATED_COSIGNATURES, "text/plain", note.to_string().into());
+        let request =
+            witness.send(Request::post(UNDATED_COSIGNATURES, "text/plain", note.to_string().into()));
         let answer = self.runtime.block_on(request)?;
         Ok(match WitnessAnswer::read(answer.status.as_u16(), &answer.body) {
             Ok(WitnessAnswer::Cosigned(lines)) => Some(lines),
@@ -327,7 +332,8 @@ impl<'a> Requester<'a> {
     fn plain(&self, note: &Note, size: TreeSize, signers: Range<usize>) -> Option<Note> {
         let answers = self.signers.get(signers)?.iter().filter_map(|url| {
             let member = Client::new(url, MEMBER_TIMEOUT).ok()?.alone();
-            let answer = self.runtime.block_on(member.get(&plain_checkpoint_path(size))).ok()?;
+            let answer =
+                self.runtime.block_on(member.send(Request::get(&plain_checkpoint_path(size)))).ok()?;
             Note::parse(&answer.body).ok()
         });
         join_plain(self.policy, note, &answers.collect::<Vec<_>>())
@@ -338,13 +344,13 @@ fn not_cosigned(witness: &Client, error: &NotCosigned) -> Failure {
     let message = format!("{witness}: {error}");
     match error {
         NotCosigned::Overtaken(_) => {
-            Failure::False(message + "; make a newer receipt with 'jurat log prove'")
+            Failure::Rejected(message + "; make a newer receipt with 'jurat log prove'")
         }
         // An overloaded witness, or the proxy in front of a stopped one, has refused nothing.
         NotCosigned::Busy | NotCosigned::Answer(WitnessAnswerError::Refused { status: 429 | 500.., .. }) => {
-            Failure::Unreachable(message)
+            Failure::unreachable(message)
         }
-        NotCosigned::Answer(_) => Failure::False(message),
+        NotCosigned::Answer(_) => Failure::Rejected(message),
     }
 }
 
@@ -369,7 +375,7 @@ fn add_lines(
             None => false,
         };
         if !is_own && !note.signatures().iter().any(|known| is_same(known.name(), known.id())) {
-            note.add(line).map_err(|error| Failure::False(format!("the witness's answer: {error}")))?;
+            note.add(line).map_err(|error| Failure::CheckFailed(format!("the witness's answer: {error}")))?;
         }
     }
     Ok(())

@@ -64,7 +64,7 @@ impl ContentArguments {
     pub(crate) fn unreadable(&self, error: &io::Error) -> Failure {
         let place =
             self.file.as_ref().map_or("from standard input".into(), |path| path.display().to_string());
-        Failure::Unreachable(format!("can't read message {place}: {error}"))
+        Failure::Local(format!("can't read message {place}: {error}"))
     }
 
     /// The name, if it is a file.
@@ -101,7 +101,7 @@ impl ContentArguments {
 
 /// Returns the failure for content beyond a node's limit.
 pub(crate) fn too_long(limit: u64) -> Failure {
-    Failure::False(format!(
+    Failure::Rejected(format!(
         "the content has more than {limit} bytes, which is the node's limit; nothing was sent"
     ))
 }

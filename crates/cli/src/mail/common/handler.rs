@@ -36,8 +36,8 @@ pub(crate) fn handle(
         ("JURAT_FILE", head.file.unwrap_or_default()),
         ("JURAT_REPLY_TO", head.reply_to.unwrap_or_default()),
     ];
-    let status = shell::run(command, variables, content.open().map_err(Failure::unreachable)?)
-        .map_err(|error| Failure::Unreachable(format!("can't run the command: {error}")))?;
+    let status = shell::run(command, variables, content.open().map_err(Failure::local)?)
+        .map_err(|error| Failure::Local(format!("can't run the command: {error}")))?;
     if !status.success() {
         output.complain(&format!("the command failed on {} ({status})", short_id(head.id)));
     }
@@ -49,5 +49,5 @@ pub(crate) fn outcome(failures: usize) -> Result<(), Failure> {
     if failures == 0 {
         return Ok(());
     }
-    Err(Failure::Unreachable(format!("what the command failed on stays unread: {failures} in all")))
+    Err(Failure::Local(format!("what the command failed on stays unread: {failures} in all")))
 }

@@ -80,7 +80,7 @@ impl Received {
         match error.kind() {
             io::ErrorKind::InvalidData => Ok(Self::Damaged),
             io::ErrorKind::NotFound => Ok(Self::Lost),
-            _ => Err(Failure::Unreachable(format!("can't read {}: {error}", path.display()))),
+            _ => Err(Failure::io(path, error, format!("can't read {}: {error}", path.display()))),
         }
     }
 
@@ -116,7 +116,7 @@ impl Received {
         };
         let Some(dir) = dir.filter(|_| is_wanted) else { return Ok(None) };
         let unnamed = format!("{}.bin", short_id(id));
-        save_in(dir, name.unwrap_or(&unnamed), self.open().map_err(Failure::unreachable)?).map(Some)
+        save_in(dir, name.unwrap_or(&unnamed), self.open().map_err(Failure::local)?).map(Some)
     }
 
     /// Returns true if printing leaves out content that the reader can still get. It then stays unread.

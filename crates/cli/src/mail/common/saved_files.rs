@@ -4,7 +4,7 @@
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::{
     fs::{DirBuilder, File, OpenOptions},
-    io::{self, Read},
+    io::{self, ErrorKind, Read},
     path::{Path, PathBuf},
 };
 
@@ -23,7 +23,7 @@ pub(crate) fn is_text_with_zeros(content: &[u8]) -> bool {
 /// Saves a file, durably and readable only by its owner. If the name is taken, the new file gets a number.
 pub(crate) fn save_in(dir: &Path, name: &str, mut content: impl Read) -> Result<PathBuf, Failure> {
     let failed = |path: &Path, error: io::Error| {
-        Failure::Unreachable(format!("can't write {}: {error}", path.display()))
+        Failure::io(path, &error, format!("can't write {}: {error}", path.display()))
     };
     let mut options = OpenOptions::new();
     #[cfg(unix)]
@@ -46,7 +46,11 @@ pub(crate) fn save_in(dir: &Path, name: &str, mut content: impl Read) -> Result<
         }
         return Ok(path);
     }
-    Err(Failure::Unreachable(format!("{} has {MAX_COPIES} files called {name}", dir.display())))
+    Err(Failure::io(
+        dir,
+        &ErrorKind::AlreadyExists.into(),
+        format!("{} has {MAX_COPIES} files called {name}", dir.display()),
+    ))
 }
 
 /// Creates a directory that only its owner can enter, unless it exists.
@@ -57,7 +61,7 @@ pub(crate) fn make_dir(dir: &Path) -> Result<(), Failure> {
     builder
         .recursive(true)
         .create(dir)
-        .map_err(|error| Failure::Unreachable(format!("can't write {}: {error}", dir.display())))
+        .map_err(|error| Failure::io(dir, &error, format!("can't write {}: {error}", dir.display())))
 }
 
 /// Characters that a careless script could interpret.

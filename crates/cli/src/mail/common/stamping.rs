@@ -4,7 +4,7 @@ use std::{num::NonZeroUsize, ops::ControlFlow, thread};
 
 use hyper::body::Bytes;
 use jurat_bulletin::{Effort, EffortRule, Rules, StampSubject, UnixSeconds, WorkDone, WorkRules};
-use jurat_client::solving::solve;
+use jurat_client::{Request, solving::solve};
 use jurat_crypto::WorkFunction;
 use jurat_engine::unix_millis;
 
@@ -44,7 +44,7 @@ impl Work {
 
     /// Returns the failure for a price that has risen during each attempt to pay it.
     pub(crate) fn outbid(effort: u32) -> Failure {
-        Failure::Unreachable(format!("the price rises faster than stamps are made, now {effort}; try again"))
+        Failure::unreachable(format!("the price rises faster than stamps are made, now {effort}; try again"))
     }
 }
 
@@ -75,7 +75,7 @@ fn stamp_all(
             bar.set_position(each.saturating_mul(done).saturating_add(begun.min(each)));
             ControlFlow::Continue(())
         });
-        stamp.map_err(|error| Failure::False(error.to_string()))
+        stamp.map_err(|error| Failure::Rejected(error.to_string()))
     });
     let stamps = stamps.collect();
     bar.finish_and_clear();
@@ -91,7 +91,7 @@ pub(crate) fn affordable(
 ) -> Result<(), Failure> {
     let most = most.unwrap_or_else(|| least.doubled(rule, 4).amount());
     if effort > most {
-        return Err(Failure::False(format!(
+        return Err(Failure::Rejected(format!(
             "a {what} costs effort {effort} now, more than {most}; wait, or allow it with --max-effort"
         )));
     }
@@ -100,7 +100,7 @@ pub(crate) fn affordable(
 
 /// Returns the failure for a node that asks for an unknown kind of work.
 pub(crate) fn unknown() -> Failure {
-    Failure::Unreachable(
+    Failure::Unsupported(
         "the node asks for a kind of proof of work that this version does not support".into(),
     )
 }
@@ -115,7 +115,7 @@ pub(crate) fn hand_in<T>(
     let runtime = crate::runtime()?;
     for _ in 0..MOST_STAMPS {
         let (path, body, made) = stamped(effort)?;
-        let answer = runtime.block_on(client.post(&path, "application/octet-stream", body))?;
+        let answer = runtime.block_on(client.send(Request::post(&path, "application/octet-stream", body)))?;
         // The price may have risen while the stamp was made.
         if let Some(price) = answer.price().filter(|price| *price > effort) {
             effort = price;

@@ -34,6 +34,6 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 
 /// Asks a node for the terms of writing to it.
 pub(super) async fn ask(client: &Client) -> Result<MessageTermsJson, Failure> {
-    let answer = client.get("/api/v1/messages").await?.success()?;
-    serde_json::from_slice(&answer).map_err(Failure::unreachable)
+    let answer = client.get("/api/v1/messages").await?;
+    serde_json::from_slice(&answer).map_err(Failure::bad_response)
 }

@@ -22,7 +22,7 @@ pub(super) fn download(lines: &mut [Line], id: &FileId, part: &Path, output: Out
 
 fn download_from(line: &mut Line, id: &FileId, part: &Path, output: Output) -> Result<(), Failure> {
     let unwritable =
-        |error: io::Error| Failure::Unreachable(format!("can't write {}: {error}", part.display()));
+        |error: io::Error| Failure::io(part, &error, format!("can't write {}: {error}", part.display()));
     let bar = output.progress(id.chunks().into(), "fetching");
     let mut have = intact_chunks(part, id).unwrap_or(0);
     while have < id.chunks() {
@@ -32,7 +32,7 @@ fn download_from(line: &mut Line, id: &FileId, part: &Path, output: Output) -> R
             .success()?;
         let count = id.genuine_chunks(have, &chunks);
         if count == 0 || count as usize * SEALED_CHUNK_BYTES != chunks.len() {
-            return Err(Failure::Unreachable("the node sent something other than the file".into()));
+            return Err(Failure::BadResponse("the node sent something other than the file".into()));
         }
         write_chunks(part, have, &chunks).and_then(|file| file.sync_data()).map_err(unwritable)?;
         have += count;

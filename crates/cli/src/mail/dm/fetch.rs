@@ -193,7 +193,7 @@ impl Found {
         self.departures += &format!("{}\n", String::from_utf8_lossy(&departures));
 
         let sealed = sealed?;
-        let cut_short = || Failure::Unreachable(format!("the answers from {node} are cut short"));
+        let cut_short = || Failure::BadResponse(format!("the answers from {node} are cut short"));
         self.answers.extend(open_answers(&sealed, key).ok_or_else(cut_short)?);
         self.notices.extend(expired_answers(&sealed, key).ok_or_else(cut_short)?);
         self.reports.extend(open_reports(&sealed, key).ok_or_else(cut_short)?);
@@ -260,7 +260,7 @@ fn show(
             make_dir(dir)?;
             let part = part.insert(dir.join(format!(".{}.part", attachment.id)));
             download(lines, &attachment.id, part, output).map_err(|failure| {
-                Failure::Unreachable(format!(
+                Failure::Incomplete(format!(
                     "the file of an answer is not whole; repeat this to go on: {}",
                     failure.message()
                 ))
@@ -277,7 +277,7 @@ fn show(
 
     let id = HEXLOWER.encode(&answer.id.0);
     let saved = content.save(dir, &id, file.as_deref())?;
-    part.map_or(Ok(()), std::fs::remove_file).map_err(Failure::unreachable)?;
+    part.map_or(Ok(()), std::fs::remove_file).map_err(Failure::local)?;
 
     let from = HEXLOWER.encode(answer.author.as_bytes());
     let shown = AnswerJson {

@@ -78,7 +78,7 @@ impl<'a> Asked<'a> {
         Ok(match parsed::<SourceTermsJson>(answer) {
             Ok(terms) => match signed_prekey(&terms.message) {
                 Ok(prekey) if prekey.owner() == to => Offer::Terms(Box::new((line, terms))),
-                Ok(prekey) => Offer::Elsewhere(Failure::False(format!(
+                Ok(prekey) => Offer::Elsewhere(Failure::CheckFailed(format!(
                     "this is not the recipient's node, the address is mistyped, or its guest has been away for too long. \
                      Whoever runs {} has another address, {}; nothing was sent",
                     without_passwords(url),
@@ -117,7 +117,7 @@ impl<'a> Host<'a> {
         };
         let rules = terms.message.stamp.rules().ok_or_else(unknown)?;
         if let Some(published) = published.filter(|published| !published.is(rules.network)) {
-            return Err(Failure::False(format!(
+            return Err(Failure::CheckFailed(format!(
                 "{} offers a key for the network {}, not for {published}, so it may be in other hands; nothing was sent to it",
                 without_passwords(url),
                 rules.network
@@ -187,7 +187,7 @@ fn check_clock(terms: &SourceTermsJson, (asked, received): (u32, u32), rules: &R
         return Ok(());
     }
     let direction = if ahead > 0 { "ahead of" } else { "behind" };
-    Err(Failure::False(format!(
+    Err(Failure::Rejected(format!(
         "this machine's clock is {} s {direction} the node's: set it, and try again; nothing was sent",
         ahead.max(behind)
     )))
@@ -198,14 +198,14 @@ fn signed_prekey(terms: &MessageTermsJson) -> Result<SignedPrekey, Failure> {
     let network = terms.stamp.rules().ok_or_else(unknown)?.network;
     let bytes = HEXLOWER.decode(terms.prekey.as_bytes()).unwrap_or_default();
     SignedPrekey::decode(&bytes, network)
-        .map_err(|error| Failure::Unreachable(format!("the node's sealing key is not valid: {error}")))
+        .map_err(|error| Failure::BadResponse(format!("the node's sealing key is not valid: {error}")))
 }
 
 /// Returns the key to seal to, unless its time is over.
 fn current_key(signed: &SignedPrekey) -> Result<SealingPublicKey, Failure> {
     let key = signed.key_at(signed.begins()).filter(|_| stamp_time().0 < end_of_use(signed)).cloned();
     key.ok_or_else(|| {
-        Failure::False(
+        Failure::CheckFailed(
             "the node's sealing key is not valid at this time: is this machine's clock right?".into(),
         )
     })
@@ -219,7 +219,7 @@ fn sealed(
     content: Zeroizing<Vec<u8>>,
 ) -> Result<Vec<u8>, Failure> {
     let mut id = LetterId([0; 16]);
-    key_file::fill(&mut id.0).map_err(Failure::unreachable)?;
+    key_file::fill(&mut id.0).map_err(Failure::local)?;
     let created = stamp_time().0;
     let expires = created.saturating_add(INBOX_LIFE);
     let letter = Letter { id, created, expires, content };

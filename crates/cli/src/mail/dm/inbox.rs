@@ -124,7 +124,7 @@ impl Reader<'_> {
         let Self { arguments, output, .. } = *self;
         let (mut marked, file) = match letters(&arguments.dir, &ReaderRequest::Letter(id.into())) {
             // Another reader has erased it.
-            Err(Failure::False(reason)) => {
+            Err(Failure::Rejected(reason)) => {
                 output.complain(&reason);
                 return Ok(false);
             }

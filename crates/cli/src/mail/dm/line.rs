@@ -5,7 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_client::{Answer, ClientError};
+use jurat_client::{Answer, ClientError, Request};
 use jurat_server::MAX_CHUNKS_AT_ONCE;
 use serde::de::DeserializeOwned;
 use tokio::runtime::Runtime;
@@ -51,7 +51,7 @@ impl Line {
 
     /// Requests a resource that the caller can do without, so the request is not repeated.
     pub(super) fn get_once(&self, path: &str) -> Option<Answer> {
-        self.runtime.block_on(self.client.get(path)).ok()
+        self.runtime.block_on(self.client.send(Request::get(path))).ok()
     }
 
     pub(super) fn post(&mut self, path: &str, body: &[u8]) -> Result<Answer, Failure> {
@@ -78,10 +78,12 @@ impl Line {
         let began = Instant::now();
         loop {
             let answer = match request(self.window)? {
-                (path, Some(body)) => {
-                    self.runtime.block_on(self.client.post(&path, "application/octet-stream", body))
-                }
-                (path, None) => self.runtime.block_on(self.client.get(&path)),
+                (path, Some(body)) => self.runtime.block_on(self.client.send(Request::post(
+                    &path,
+                    "application/octet-stream",
+                    body,
+                ))),
+                (path, None) => self.runtime.block_on(self.client.send(Request::get(&path))),
             };
             let is_broken = match &answer {
                 Ok(answer) => matches!(answer.status.as_u16(), 408 | 502..=504),
@@ -103,5 +105,5 @@ impl Line {
 
 /// Parses a successful answer.
 pub(super) fn parsed<T: DeserializeOwned>(answer: Answer) -> Result<T, Failure> {
-    serde_json::from_slice(&answer.success()?).map_err(Failure::unreachable)
+    serde_json::from_slice(&answer.success()?).map_err(Failure::bad_response)
 }

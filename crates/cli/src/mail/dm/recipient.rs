@@ -65,8 +65,8 @@ impl Evidence {
     /// Returns what the node proves about the key, if necessary from the whole log.
     fn proof(&self, url: &str, to: &VerifyingKey) -> Result<Option<KeyLoss>, Failure> {
         if !self.counts {
-            return Err(Failure::unreachable(
-                "it is of another network than the recipient, whose node may be in other hands",
+            return Err(Failure::Incomplete(
+                "it is of another network than the recipient, whose node may be in other hands".into(),
             ));
         }
         if self.by_log.is_ok() || self.history.genesis().rules_version() >= RulesVersion::FIFTH {
@@ -156,7 +156,7 @@ fn require_all_clear(
             Err(failure) => doubts.push(format!("{}: {}", without_passwords(node.url), failure.message())),
         }
     }
-    Err(Failure::Unreachable(format!(
+    Err(Failure::Incomplete(format!(
         "nothing was sent, since no member besides the recipient proves that this address is still good ({}). Try again \
          later, or add another member with --node",
         doubts.join("; ")
@@ -164,7 +164,11 @@ fn require_all_clear(
 }
 
 fn refusal(url: &str, gone: KeyLoss) -> Failure {
-    Failure::False(format!("nothing was sent: {} proves that {}", without_passwords(url), in_words(gone)))
+    Failure::CheckFailed(format!(
+        "nothing was sent: {} proves that {}",
+        without_passwords(url),
+        in_words(gone)
+    ))
 }
 
 fn in_words(gone: KeyLoss) -> String {

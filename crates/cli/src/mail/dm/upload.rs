@@ -129,13 +129,13 @@ impl Upload {
                 let chunks: io::Result<Vec<_>> =
                     (have..id.chunks().min(have + window)).map(|index| self.chunk(index)).collect();
                 let chunks =
-                    chunks.map_err(|error| Failure::Unreachable(format!("can't read the file: {error}")))?;
+                    chunks.map_err(|error| Failure::Local(format!("can't read the file: {error}")))?;
                 Ok((format!("/api/v1/files/{id}?from={have}"), Some(chunks.concat())))
             })?)?;
 
             setbacks += u32::from(progress.have <= have);
             if setbacks > MAX_SETBACKS {
-                return Err(Failure::Unreachable("the node does not keep the parts of the file".into()));
+                return Err(Failure::BadResponse("the node does not keep the parts of the file".into()));
             }
             have = progress.have;
         }

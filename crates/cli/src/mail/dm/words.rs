@@ -46,7 +46,7 @@ impl WordsArguments {
 /// Creates new words from the system's entropy.
 pub(super) fn new() -> Result<Phrase, Failure> {
     let mut entropy = Zeroizing::new([0; 10]);
-    key_file::fill(&mut *entropy).map_err(Failure::unreachable)?;
+    key_file::fill(&mut *entropy).map_err(Failure::local)?;
     Ok(Phrase::from_entropy(&entropy))
 }
 
@@ -62,13 +62,13 @@ fn read_file(path: &Path) -> Result<Zeroizing<String>, Failure> {
 fn ask() -> Result<Zeroizing<String>, Failure> {
     let terminal = Term::stderr();
     let typed = terminal.write_str("The eight words: ").and_then(|()| terminal.read_secure_line());
-    let unreadable = |error| Failure::Unreachable(format!("can't read the words from the terminal: {error}"));
+    let unreadable = |error| Failure::Local(format!("can't read the words from the terminal: {error}"));
     typed.map(Zeroizing::new).map_err(unreadable)
 }
 
 fn read_line() -> Result<Zeroizing<String>, Failure> {
     let mut line = Zeroizing::new(String::new());
     let read = io::stdin().lock().take(MAX_BYTES as u64).read_line(&mut line);
-    read.map_err(|error| Failure::Unreachable(format!("can't read the words from standard input: {error}")))?;
+    read.map_err(|error| Failure::Local(format!("can't read the words from standard input: {error}")))?;
     Ok(line)
 }

@@ -144,7 +144,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         // A reader that ends early, as `head -1` does, leaves the words in the pipe.
         if let Some(words) = shown.words.filter(|_| output.stored().is_err()) {
             let part = if drafts.len() > 1 { "only the first message is " } else { "" };
-            return Err(Failure::Unreachable(format!(
+            return Err(Failure::Local(format!(
                 "{part}written; words for answers, kept nowhere else:  {words}"
             )));
         }
@@ -320,7 +320,7 @@ fn acceptable<'a>(terms: &MessageTermsJson, message: Outgoing<'a>) -> Result<Out
     let most = terms.max_message.unwrap_or(terms.max_content);
     let length = message.content.len();
     if length > most {
-        return Err(Failure::False(format!(
+        return Err(Failure::Rejected(format!(
             "the node takes messages of at most {most} bytes, this one has {length}; nothing was sent"
         )));
     }

@@ -61,7 +61,7 @@ pub(super) fn propose(
                     return show(arguments, &id, output);
                 }
                 OutcomeJson::Waits if start.elapsed().as_secs() >= arguments.wait => {
-                    return Err(Failure::Unreachable(format!(
+                    return Err(Failure::Incomplete(format!(
                         "the council has not ordered the change within {} s; {unattended}",
                         arguments.wait
                     )));
@@ -75,7 +75,7 @@ pub(super) fn propose(
             }
         }
     }
-    Err(Failure::False("changes by other members came first each time; try again".into()))
+    Err(Failure::Rejected("changes by other members came first each time; try again".into()))
 }
 
 fn show(arguments: &ChangeArguments, id: &str, output: Output) -> Result<(), Failure> {

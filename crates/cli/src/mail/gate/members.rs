@@ -29,7 +29,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             } else {
                 "the gate stopped"
             };
-            return Err(Failure::False(format!("{what}{reason}")));
+            return Err(Failure::Rejected(format!("{what}{reason}")));
         }
         output.result(&gate, || gate.members.join("\n"));
         for member in outlook(&arguments.dir, Some(&gate.id))?.departed {

@@ -27,8 +27,8 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     crate::runtime()?.block_on(async {
         let mut after = String::new();
         loop {
-            let answer = client.get(&format!("/api/v1/topics{after}")).await?.success()?;
-            let page: TopicsJson = serde_json::from_slice(&answer).map_err(Failure::unreachable)?;
+            let answer = client.get(&format!("/api/v1/topics{after}")).await?;
+            let page: TopicsJson = serde_json::from_slice(&answer).map_err(Failure::bad_response)?;
             for topic in &page.topics {
                 output.result(topic, || format!("{}  {}", topic.topic, topic.bulletins));
             }

@@ -100,7 +100,7 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
         };
         Ok((path, posting.encode(), (posting, attempts)))
     })?;
-    let posted = serde_json::from_slice(&answer).map_err(Failure::unreachable)?;
+    let posted = serde_json::from_slice(&answer).map_err(Failure::bad_response)?;
     let solution = posting.solution.map(|solution| HEXLOWER.encode(&solution.to_bytes()));
     let (effort, nonce) = (posting.effort.amount(), posting.bulletin.nonce());
     let shown = PostReceiptJson { posted, effort, nonce, solution, attempts };

@@ -42,6 +42,6 @@ pub(super) async fn ask(
     sender: Option<&FederationId>,
 ) -> Result<PriceJson, Failure> {
     let query = sender.map_or_default(|sender| format!("?sender={sender}"));
-    let answer = client.get(&format!("/api/v1/topics/{}/price{query}", topic.0)).await?.success()?;
-    serde_json::from_slice(&answer).map_err(Failure::unreachable)
+    let answer = client.get(&format!("/api/v1/topics/{}/price{query}", topic.0)).await?;
+    serde_json::from_slice(&answer).map_err(Failure::bad_response)
 }

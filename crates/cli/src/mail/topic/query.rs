@@ -83,8 +83,8 @@ pub(super) async fn each(
     let (mut left, mut after) = (most, String::new());
     while left > 0 {
         let path = format!("/api/v1/topics/{}?limit={}{filter}{after}", topic.0, left.min(100));
-        let answer = client.get(&path).await?.success()?;
-        let page: TopicBulletinsJson = serde_json::from_slice(&answer).map_err(Failure::unreachable)?;
+        let answer = client.get(&path).await?;
+        let page: TopicBulletinsJson = serde_json::from_slice(&answer).map_err(Failure::bad_response)?;
         page.bulletins.iter().for_each(&mut take);
         left = left.saturating_sub(page.bulletins.len().max(1));
         match page.next {

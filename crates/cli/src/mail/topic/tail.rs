@@ -49,10 +49,10 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
         while shown < most {
             output.written()?;
             let Some(line) = lines.next().await? else {
-                return Err(Failure::Unreachable(format!("{client} ended the stream; is it still running?")));
+                return Err(Failure::unreachable(format!("{client} ended the stream; is it still running?")));
             };
             let Some(data) = line.strip_prefix("data: ") else { continue };
-            let value: Value = serde_json::from_str(data).map_err(Failure::unreachable)?;
+            let value: Value = serde_json::from_str(data).map_err(Failure::bad_response)?;
             if let Some(missed) = value.get("missed") {
                 output.complain(&format!(
                     "{} missed: this command read too slowly",
@@ -60,7 +60,7 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
                 ));
                 continue;
             }
-            let bulletin: BulletinJson = serde_json::from_value(value).map_err(Failure::unreachable)?;
+            let bulletin: BulletinJson = serde_json::from_value(value).map_err(Failure::bad_response)?;
             if !before.remove(&bulletin.content_id) {
                 output.result(&bulletin, || describe(&bulletin));
                 shown += 1;

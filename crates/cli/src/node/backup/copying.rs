@@ -65,7 +65,7 @@ pub(crate) fn withhold_also(mut withheld: Withheld, to: &Config) -> Result<usize
 pub(super) fn read_withheld(config: &Config) -> Result<Withheld, Failure> {
     let path = Withheld::path(config);
     is_small_file(&path, MAX_FILE_BYTES)?;
-    Withheld::read(&path).map_err(Failure::unreachable)
+    Withheld::read(&path).map_err(Failure::local)
 }
 
 /// Copies a file or a folder, if it exists. The node replaces each of its files at once, so every copy is whole.
@@ -120,5 +120,5 @@ fn is_absent(error: &io::Error) -> bool {
 }
 
 fn unreadable(path: &Path, reason: &dyn std::fmt::Display) -> Failure {
-    Failure::Unreachable(format!("can't read {}: {reason}", names::shown(path)))
+    Failure::Local(format!("can't read {}: {reason}", names::shown(path)))
 }

@@ -87,7 +87,7 @@ pub(crate) fn examine(
         ("the withheld list", checksums::has_other_withheld(&config)),
     ] {
         if differs {
-            return Err(Failure::Unreachable(format!("{name} was damaged or edited after the backup")));
+            return Err(Failure::Local(format!("{name} was damaged or edited after the backup")));
         }
     }
 
@@ -96,17 +96,15 @@ pub(crate) fn examine(
         return Ok(examined);
     }
     let history = kept_history(&config)?;
-    if *history.genesis() != config.read_genesis().map_err(Failure::unreachable)? {
-        return Err(Failure::Unreachable(
-            "council.json begins with another genesis than genesis.json".into(),
-        ));
+    if *history.genesis() != config.read_genesis().map_err(Failure::local)? {
+        return Err(Failure::Local("council.json begins with another genesis than genesis.json".into()));
     }
     if let Some(link) = &link {
         let seat = history.seat_with_link(link);
         // Only a newcomer has a history that doesn't name it.
         let is_own = seat.map_or_else(|| config.council.exists(), |seat| seat.member.name == config.name);
         if !is_own {
-            return Err(Failure::Unreachable(format!(
+            return Err(Failure::Local(format!(
                 "node.key is not the key of {} in this council",
                 config.name
             )));
@@ -117,9 +115,7 @@ pub(crate) fn examine(
         if !dir.join(BACKUP_LOG).exists()
             && Restored::of(&config).is_some_and(|mark| has_line(&mark, HAS_TILES))
         {
-            return Err(Failure::Unreachable(format!(
-                "the folder {BACKUP_LOG} with the log's entries is missing"
-            )));
+            return Err(Failure::Local(format!("the folder {BACKUP_LOG} with the log's entries is missing")));
         }
         examined.log = Some(check_log(&dir.join(BACKUP_LOG), &history, interruption)?);
     }
@@ -127,21 +123,21 @@ pub(crate) fn examine(
 }
 
 fn check_settings(config: &Config) -> Result<(), Failure> {
-    config.checkpoint_policy().map_err(Failure::unreachable)?;
+    config.checkpoint_policy().map_err(Failure::local)?;
     if config.follow.is_none() {
-        config.links().map_err(Failure::unreachable)?;
+        config.links().map_err(Failure::local)?;
     }
-    Outgoing::new(&config.outgoing, config.mirror.timeout()).map_err(Failure::unreachable)?;
+    Outgoing::new(&config.outgoing, config.mirror.timeout()).map_err(Failure::local)?;
     read_withheld(config)?;
-    WitnessDir::new(Arc::new(StdFs), &config.witness).origins().map_err(Failure::unreachable)?;
+    WitnessDir::new(Arc::new(StdFs), &config.witness).origins().map_err(Failure::local)?;
 
     // A member starts without a mirror whose settings are damaged, but a follower needs its own.
-    let Some(followed) = config.followed().map_err(Failure::unreachable)? else { return Ok(()) };
-    let logs = MirrorDir::new(Arc::new(StdFs), &config.mirrors).logs().map_err(Failure::unreachable)?;
+    let Some(followed) = config.followed().map_err(Failure::local)? else { return Ok(()) };
+    let logs = MirrorDir::new(Arc::new(StdFs), &config.mirrors).logs().map_err(Failure::local)?;
     if logs.into_iter().flatten().any(|log| *log.origin() == followed) {
         return Ok(());
     }
-    Err(Failure::Unreachable(format!(
+    Err(Failure::Local(format!(
         "the policy or the sources of the followed log {followed} are missing or damaged"
     )))
 }

@@ -36,7 +36,7 @@ impl Interruption {
     /// Fails once a signal has come.
     pub(super) fn check(&self) -> Result<(), Failure> {
         if self.signalled.is_finished() {
-            return Err(Failure::Unreachable("interrupted; no backup was made".into()));
+            return Err(Failure::Local("interrupted; no backup was made".into()));
         }
         Ok(())
     }

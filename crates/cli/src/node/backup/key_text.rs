@@ -24,7 +24,7 @@ pub(crate) struct KeyText {
 impl KeyText {
     pub(crate) fn read(path: &Path) -> Result<Self, Failure> {
         let missing = || {
-            Failure::Unreachable(format!("can't read a key in {}: there is no such file", names::shown(path)))
+            Failure::NotFound(format!("can't read a key in {}: there is no such file", names::shown(path)))
         };
         let bytes = read_small(path, MAX_BYTES)?.ok_or_else(missing)?;
         let text = String::from_utf8_lossy(&restore_text(&bytes)).into_owned();
@@ -37,7 +37,7 @@ impl KeyText {
         secret: &SecretKey,
         passphrase: Option<&[u8]>,
     ) -> Result<Self, Failure> {
-        let text = key_file::encode(path, secret, passphrase).map_err(Failure::unreachable)?;
+        let text = key_file::encode(path, secret, passphrase).map_err(Failure::from)?;
         let encoded = Self { path: path.into(), text };
         encoded.open(passphrase)?;
         Ok(encoded)
@@ -86,6 +86,6 @@ impl KeyText {
     }
 
     fn refused(&self, reason: &dyn std::fmt::Display) -> Failure {
-        Failure::Unreachable(format!("{}: {reason}", names::shown(&self.path)))
+        Failure::Local(format!("{}: {reason}", names::shown(&self.path)))
     }
 }

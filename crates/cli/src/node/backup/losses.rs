@@ -16,7 +16,7 @@ use crate::{
 
 /// Tells the operator what the node has forgotten, and what to do about it.
 pub(crate) fn tell(restored: &Restored, dir: &Path, config: &Config, output: Output) -> Result<(), Failure> {
-    let withheld = Withheld::read(&Withheld::path(config)).map_err(Failure::unreachable)?;
+    let withheld = Withheld::read(&Withheld::path(config)).map_err(Failure::local)?;
     output.complain(&format!(
         "{} is restored from a backup of {}. It becomes the node, so it must be a copy of that backup",
         names::shown(dir),

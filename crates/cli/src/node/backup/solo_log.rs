@@ -27,7 +27,7 @@ impl SoloLog<'_> {
         let data = &self.node.config.data;
         if !data.join("format").exists() {
             let data = names::shown(data);
-            return Err(Failure::Unreachable(format!(
+            return Err(Failure::Local(format!(
                 "there is no log in {data}: node.toml or JURAT_DATA must name the node's data"
             )));
         }
@@ -44,7 +44,7 @@ impl SoloLog<'_> {
             if before.zip(DiskSpace::of(data)).is_some_and(|(before, now)| has_crossed_limit(before, now)) {
                 let reason =
                     "the copy would take the room that the node needs: put the backup on another disk";
-                return Err(Failure::Unreachable(reason.into()));
+                return Err(Failure::Local(reason.into()));
             }
             self.interruption.check()
         };
@@ -62,7 +62,7 @@ impl SoloLog<'_> {
     fn open_if_stopped(&self) -> Result<Option<DataDir>, Failure> {
         match DataDir::open_existing(Arc::new(ScratchFs::default()), &self.node.config.data, self.network) {
             Err(DataDirError::InUse { .. }) => Ok(None),
-            opened => opened.map_err(Failure::unreachable),
+            opened => opened.map_err(Failure::local),
         }
     }
 
@@ -82,11 +82,9 @@ impl SoloLog<'_> {
             };
             return self.write_batches(to, size, ask);
         };
-        LogStore::check_index(data.path()).map_err(Failure::unreachable)?;
-        let (store, _) = LogStore::open_existing(&data).map_err(Failure::unreachable)?;
-        self.write_batches(to, size, |from| {
-            stored_batches(&store.reader(), from).map_err(Failure::unreachable)
-        })
+        LogStore::check_index(data.path()).map_err(Failure::local)?;
+        let (store, _) = LogStore::open_existing(&data).map_err(Failure::local)?;
+        self.write_batches(to, size, |from| stored_batches(&store.reader(), from).map_err(Failure::local))
     }
 
     fn write_batches(
@@ -102,7 +100,7 @@ impl SoloLog<'_> {
             self.interruption.check()?;
             let page = page_from(next)?;
             if page.is_empty() {
-                return Err(Failure::Unreachable(format!("the index lacks batch {next}")));
+                return Err(Failure::Local(format!("the index lacks batch {next}")));
             }
             for batch in page {
                 batch.write_line(&mut file).map_err(unwritable)?;

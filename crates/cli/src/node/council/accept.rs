@@ -85,10 +85,10 @@ struct Accepted {
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let node = NodeDir::in_force(&arguments.dir)?;
     let config = &node.config;
-    config.links().map_err(Failure::unreachable)?;
+    config.links().map_err(Failure::local)?;
     let genesis = read_genesis(&arguments.genesis)?;
     if arguments.network.is_some_and(|typed| !typed.is(genesis.network())) {
-        return Err(Failure::False(format!(
+        return Err(Failure::Rejected(format!(
             "{} belongs to network {}, not to the one that you gave: ask the others for their genesis, and who made \
              this one",
             names::shown(&arguments.genesis),
@@ -99,7 +99,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let passphrase = passphrase.as_deref().map(Vec::as_slice);
     let seed = read_seed(config, passphrase)?;
     let own = Member::of_seed(config.name.clone(), genesis.origin(), &seed)
-        .map_err(|error| Failure::False(error.to_string()))?;
+        .map_err(|error| Failure::Rejected(error.to_string()))?;
     let members = read_members(arguments, config, output)?;
     let wrong = differences(&genesis, &own, &members, &arguments.genesis);
     for message in &wrong {
@@ -107,7 +107,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     }
     if !wrong.is_empty() {
         let (path, dir) = (names::shown(&arguments.genesis), names::shown(&arguments.dir));
-        return Err(Failure::False(format!("{path} is not accepted; nothing in {dir} was changed")));
+        return Err(Failure::Rejected(format!("{path} is not accepted; nothing in {dir} was changed")));
     }
     let is_new = config.read_genesis().ok().is_none_or(|known| known != genesis);
     let moves = DataMoves::plan(config, &genesis, &own)?;
@@ -120,7 +120,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             passphrase,
             url: &url,
             genesis: &genesis,
-            federation: FederationId::new(format!("fed:{}", own.name)).map_err(Failure::unreachable)?,
+            federation: FederationId::new(format!("fed:{}", own.name)).map_err(Failure::internal)?,
         },
         output,
     )?;
@@ -134,7 +134,8 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     if is_new && !config.data.join("format").exists() {
         super::node_files::create_solo_data(&arguments.dir, &genesis)?;
     }
-    let agreement = Agreement::new(&genesis, &members).map_err(|error| Failure::False(error.to_string()))?;
+    let agreement =
+        Agreement::new(&genesis, &members).map_err(|error| Failure::Rejected(error.to_string()))?;
     let remaining = setup.map(|setup| setup.install(&arguments.dir, &url, None, output)).transpose()?;
     warn_of_gaps(arguments, config, &genesis, output);
 
@@ -183,7 +184,7 @@ fn warn_of_gaps(arguments: &Arguments, config: &Config, genesis: &Genesis, outpu
 fn read_genesis(path: &Path) -> Result<Genesis, Failure> {
     let json = files::read_text(path, MAX_HISTORY_BYTES, "genesis")?;
     serde_json::from_slice(&json).map_err(|error| {
-        Failure::False(format!("{} is not a genesis: {error}; ask for it again", names::shown(path)))
+        Failure::Malformed(format!("{} is not a genesis: {error}; ask for it again", names::shown(path)))
     })
 }
 
@@ -256,7 +257,7 @@ fn complete(
     let urls =
         urls.map(|member| if member.name == config.name { own_url.into() } else { member.http.to_string() });
     let policy =
-        genesis.policy(&urls.collect::<Vec<_>>()).map_err(|error| Failure::False(error.to_string()))?;
+        genesis.policy(&urls.collect::<Vec<_>>()).map_err(|error| Failure::Rejected(error.to_string()))?;
     let mut settings = Settings::read(dir)?;
     settings.set_addresses(&others)?;
     files::write_whole(&config.genesis, genesis_json(genesis)?.as_bytes())?;

@@ -91,7 +91,7 @@ async fn until_dropped(client: &Client) -> Result<(), Failure> {
             return Ok(());
         }
         if began.elapsed() >= TIMEOUT {
-            return Err(Failure::Unreachable(
+            return Err(Failure::Incomplete(
                 "the invitation still waits: check that the node can read the file 'called-off', and that this machine's \
                  clock has not gone back since the requests were signed"
                     .into(),
@@ -102,7 +102,7 @@ async fn until_dropped(client: &Client) -> Result<(), Failure> {
 }
 
 fn too_late() -> Failure {
-    Failure::False(
+    Failure::Rejected(
         "this log has a council, so no invitation waits: its members change it with 'jurat council replace'"
             .into(),
     )

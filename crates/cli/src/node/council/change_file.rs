@@ -75,7 +75,9 @@ fn read_for(path: &Path, history: &CouncilHistory) -> Result<Content, Failure> {
     let (network, own) = (&content.network, history.genesis().network().to_string());
     if *network != own {
         let path = path.display();
-        return Err(Failure::False(format!("{path} is for network {network}, but this council's is {own}")));
+        return Err(Failure::Rejected(format!(
+            "{path} is for network {network}, but this council's is {own}"
+        )));
     }
     Ok(content)
 }
@@ -89,7 +91,10 @@ pub(crate) fn read_request(path: &Path) -> Result<CouncilChange, Failure> {
 fn read_any(path: &Path) -> Result<Content, Failure> {
     let json = files::read_text(path, MAX_BYTES, "council change")?;
     let refused = |reason: &dyn std::fmt::Display| {
-        Failure::False(format!("{} is not a council change: {reason}; make a new request", path.display()))
+        Failure::Malformed(format!(
+            "{} is not a council change: {reason}; make a new request",
+            path.display()
+        ))
     };
     let document: Document = serde_json::from_slice(&json).map_err(|error| refused(&error))?;
     let decode = |text: &String| {
@@ -127,7 +132,7 @@ pub(super) fn write_invited(
 }
 
 fn write_document(path: &Path, document: &Document) -> Result<(), Failure> {
-    let json = serde_json::to_string_pretty(document).map_err(Failure::unreachable)? + "\n";
+    let json = serde_json::to_string_pretty(document).map_err(Failure::internal)? + "\n";
     Ok(files::write_whole(path, json.as_bytes())?)
 }
 

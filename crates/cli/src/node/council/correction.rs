@@ -38,7 +38,7 @@ impl Correction<'_> {
         let mut settings = Settings::read(&node.path)?;
         settings.set("peer.announce", described.peer.as_str())?;
         settings.write(&node.path)?;
-        let member = self.founder.member().map_err(Failure::unreachable)?;
+        let member = self.founder.member().map_err(Failure::local)?;
         correct_policy(node, &member, url)?;
 
         let machine = Machine::of(node);

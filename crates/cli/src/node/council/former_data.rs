@@ -40,23 +40,23 @@ impl DataMoves {
             // The network is checked before the lock, so the running node is of this network.
             Ok(_) | Err(DataDirError::InUse { .. }) => return Ok(Self { back: None, ..moves }),
             Err(DataDirError::OtherNetwork { found, .. }) => found,
-            Err(error) => return Err(Failure::unreachable(error)),
+            Err(error) => return Err(Failure::local(error)),
         };
         let data = names::shown(&config.data);
         if is_damaged_copy(former, genesis.network()) {
-            return Err(Failure::False(format!(
+            return Err(Failure::Malformed(format!(
                 "{data}/format is damaged: correct its network to {}, and keep the data, which has the node's promises",
                 genesis.network()
             )));
         }
         let lock = open(former).map_err(|error| match error {
-            DataDirError::InUse { .. } => Failure::False(format!(
+            DataDirError::InUse { .. } => Failure::Rejected(format!(
                 "the node runs, in network {former}: stop it, and accept this genesis then"
             )),
-            error => Failure::unreachable(error),
+            error => Failure::local(error),
         })?;
         if has_logged(config) {
-            return Err(Failure::False(format!(
+            return Err(Failure::Rejected(format!(
                 "{data} has entries of network {former}, whose log this node keeps: for another council make another \
                  directory with 'jurat council prepare', and have the genesis made with its member file"
             )));
@@ -86,7 +86,7 @@ fn is_damaged_copy(found: NetworkId, id: NetworkId) -> bool {
 fn rename(from: &Path, to: &Path) -> Result<(), Failure> {
     fs::rename(from, to).map_err(|error| {
         let (from, to) = (names::shown(from), names::shown(to));
-        Failure::Unreachable(format!(
+        Failure::Local(format!(
             "can't move {from} to {to}: {error}; move it yourself, and call this again before you start the node"
         ))
     })

@@ -55,7 +55,7 @@ struct Founded {
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let refused = |error: &dyn std::fmt::Display| Failure::False(error.to_string());
+    let refused = |error: &dyn std::fmt::Display| Failure::Rejected(error.to_string());
     let files = member_file::read_all(&arguments.members, Expiry::Enforced, output)?;
     let members = files.iter().map(|file| file.founder.member());
     let members: Vec<Member> = members.collect::<Result<_, _>>().map_err(|error| refused(&error))?;

@@ -91,7 +91,7 @@ pub(super) fn draw_up(
         newcomers.try_into().map_err(|_| Failure::Usage(THREE_AT_ONCE.into()))?;
 
     // The clock may have been set back since the last invitation was called off.
-    let called_off = CallOff::of(config).read().map_err(Failure::unreachable)?;
+    let called_off = CallOff::of(config).read().map_err(Failure::local)?;
     let time = unix_millis().max(called_off.map_or(0, |time| time.0.saturating_add(1)));
     Ok(CouncilChange::invitation(history.epoch(), UnixMillis(time), newcomers))
 }
@@ -105,7 +105,7 @@ fn newcomer_in(path: &Path, history: &CouncilHistory) -> Result<Newcomer, Failur
         )));
     };
     check_request(&request, history)
-        .map_err(|refusal| Failure::False(format!("{}: {refusal}", names::shown(path))))?;
+        .map_err(|refusal| Failure::Rejected(format!("{}: {refusal}", names::shown(path))))?;
     Ok(newcomer.clone())
 }
 

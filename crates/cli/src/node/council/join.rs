@@ -197,7 +197,7 @@ pub(super) fn request(
     };
     let change = CouncilChange::new(epoch, change);
     // Before writing anything, refuse a request that would be invalid whoever signs it.
-    invitation::check_request(&change, &history).map_err(|refusal| Failure::False(refusal.to_string()))?;
+    invitation::check_request(&change, &history).map_err(|refusal| Failure::Rejected(refusal.to_string()))?;
     let (dir, url) = (&*arguments.dir, places.http.as_str());
     let setup = if joining.setup.is_given() {
         let federation = choose_federation(arguments, joining, existing.as_ref())?;
@@ -287,7 +287,7 @@ fn passphrase_for(
 /// Refuses a request of a node that has its seat.
 fn check_unseated(seed: &Seed, dir: &Path, history: &CouncilHistory) -> Result<(), Failure> {
     match history.seat_with_link(&seed.signing_key(KeyUse::Link).verifying_key()) {
-        Some(seat) if seat.left.is_none() => Err(Failure::False(format!(
+        Some(seat) if seat.left.is_none() => Err(Failure::Rejected(format!(
             "{} is a member already; if an address is wrong, this says how to correct it:{}",
             seat.member.name,
             Command::new("jurat doctor").path(dir, "DIR").line()
@@ -329,7 +329,7 @@ fn update(
     output: Output,
 ) -> Result<(), Failure> {
     let Places { http_listen, peer_listen, .. } = *places;
-    let listens = (node.config.http.listen, node.config.links().map_err(Failure::unreachable)?.listen);
+    let listens = (node.config.http.listen, node.config.links().map_err(Failure::local)?.listen);
     let file = names::shown(&node.path.join("node.toml"));
     if listens == (http_listen, peer_listen) {
         // The node listens where the request leads.
@@ -369,11 +369,11 @@ fn choose_federation(
     let earlier = || Some(Enrolment::read(&existing?.config).ok()??.federation);
     let id = match joining.federation.clone().or_else(earlier) {
         Some(id) => id,
-        None => FederationId::new(format!("fed:{}", arguments.name)).map_err(Failure::unreachable)?,
+        None => FederationId::new(format!("fed:{}", arguments.name)).map_err(Failure::internal)?,
     };
     let node = council_node(arguments)?;
     if federation_name::is_taken(node.as_ref(), &id) {
-        return Err(Failure::False(format!(
+        return Err(Failure::Rejected(format!(
             "{id} is registered already: add --federation {}. If it is yours, join without --key and --spare, and make \
              the node one of its admins: docs/registry.md, \"Who votes\"",
             federation_name::free(node.as_ref(), &arguments.name)
@@ -487,7 +487,7 @@ fn own_node(
     history: &CouncilHistory,
 ) -> Result<NodeDir, Failure> {
     let node = NodeDir::as_last_run(&arguments.dir)?;
-    let genesis = node.config.read_genesis().map_err(Failure::unreachable)?;
+    let genesis = node.config.read_genesis().map_err(Failure::local)?;
     if node.config.name != *name || genesis != *history.genesis() {
         let dir = names::shown(&arguments.dir);
         return Err(Failure::Usage(format!("{dir} belongs to another node: choose another directory")));
@@ -509,7 +509,7 @@ fn make(
     files::write_whole(&dir.join("node.toml"), config.as_bytes())?;
     if is_successor && history.council().size() == 1 {
         let member =
-            Member::of_seed(name.clone(), history.genesis().origin(), seed).map_err(Failure::unreachable)?;
+            Member::of_seed(name.clone(), history.genesis().origin(), seed).map_err(Failure::internal)?;
         require_data(dir, history.genesis(), &member)?;
     }
     Ok(())

@@ -53,7 +53,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let (epoch, id) = (history.epoch(), member(&arguments.member, &history)?);
     let change = CouncilChange::new(epoch, MembershipChange::Remove(id));
     change.check_request(&history).map_err(|refusal| {
-        Failure::False(match refusal {
+        Failure::Rejected(match refusal {
             ChangeRefusal::Change(ChangeError::Council(error)) => {
                 format!("{error}. Put another node in its place with 'jurat council replace'")
             }

@@ -130,7 +130,7 @@ pub(super) fn read_all(
         }
     }
     if wrong > 0 {
-        return Err(Failure::False(format!("{wrong} of {} member files can't be used", paths.len())));
+        return Err(Failure::Malformed(format!("{wrong} of {} member files can't be used", paths.len())));
     }
     all.sort_by(|one, other| one.name().cmp(other.name()));
     Ok(all)
@@ -173,6 +173,6 @@ fn read(path: &Path, expiry: Expiry) -> Result<MemberFile, String> {
 }
 
 pub(super) fn write(path: &Path, founder: &Founder) -> Result<(), Failure> {
-    let json = serde_json::to_string_pretty(&Document::new(founder)).map_err(Failure::unreachable)? + "\n";
+    let json = serde_json::to_string_pretty(&Document::new(founder)).map_err(Failure::internal)? + "\n";
     Ok(files::write_whole(path, json.as_bytes())?)
 }

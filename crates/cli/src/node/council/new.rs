@@ -183,7 +183,7 @@ fn found(arguments: &Arguments, layout: Layout, passphrase: Option<&[u8]>) -> Re
 
 fn random_hex() -> Result<String, Failure> {
     let mut bytes = [0; 4];
-    key_file::fill(&mut bytes).map_err(Failure::unreachable)?;
+    key_file::fill(&mut bytes).map_err(Failure::local)?;
     Ok(u32::from_be_bytes(bytes)).map(|number| format!("{number:08x}"))
 }
 
@@ -196,7 +196,7 @@ pub(crate) fn ports(members: usize, base: Option<u16>) -> Result<Vec<(SocketAddr
         let ports: Option<Vec<_>> = ports.collect();
         return ports.ok_or_else(|| Failure::Usage(format!("no {} ports above {base}", 2 * members)));
     }
-    let addresses = free_addresses(2 * members).map_err(Failure::unreachable)?;
+    let addresses = free_addresses(2 * members).map_err(Failure::local)?;
     Ok(addresses.as_chunks::<2>().0.iter().map(|pair| (pair[0], pair[1])).collect())
 }
 
@@ -226,11 +226,11 @@ fn write_council(
 ) -> Result<Founded, Failure> {
     let failed = |path: &Path| {
         let path = names::shown(path);
-        move |error: std::io::Error| Failure::Unreachable(format!("can't make {path}: {error}"))
+        move |error: std::io::Error| Failure::Local(format!("can't make {path}: {error}"))
     };
     files::make_empty_dir(dir)?;
     let urls: Vec<String> = ports.iter().map(|(http, _)| format!("http://{http}")).collect();
-    let policy = genesis.policy(&urls).map_err(|error| Failure::False(error.to_string()))?;
+    let policy = genesis.policy(&urls).map_err(|error| Failure::Rejected(error.to_string()))?;
     let policy_path = dir.join("policy");
     files::write_whole(&policy_path, policy.to_string().as_bytes())?;
     let genesis_json = genesis_json(genesis)?;

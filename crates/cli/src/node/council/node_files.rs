@@ -31,7 +31,7 @@ const BEHIND_PROXY: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST)
 
 pub(super) fn new_seed() -> Result<Seed, Failure> {
     let mut bytes = Zeroizing::new([0; 32]);
-    key_file::fill(&mut *bytes).map_err(Failure::unreachable)?;
+    key_file::fill(&mut *bytes).map_err(Failure::local)?;
     Ok(Seed::from_bytes(*bytes))
 }
 
@@ -42,9 +42,9 @@ pub(super) fn write_key(
     seed: &Seed,
     passphrase: Option<&[u8]>,
 ) -> Result<(), Failure> {
-    let name = KeyName::new(name.as_str()).map_err(Failure::unreachable)?;
+    let name = KeyName::new(name.as_str()).map_err(Failure::internal)?;
     let secret = SecretKey::Seed { name, seed: seed.clone() };
-    key_file::write(&dir.join("node.key"), &secret, passphrase).map_err(Failure::unreachable)
+    key_file::write(&dir.join("node.key"), &secret, passphrase).map_err(Failure::from)
 }
 
 /// Encrypts the key of a node that was made without a passphrase.
@@ -59,7 +59,7 @@ pub(super) fn encrypt_key(config: &Config, passphrase: &[u8]) -> Result<(), Fail
 pub(super) fn read_seed(config: &Config, passphrase: Option<&[u8]>) -> Result<Seed, Failure> {
     let is_missing = passphrase.is_none() && key_file::is_sealed(&config.key);
     let advice = if is_missing { ": set JURAT_PASSPHRASE, or give --passphrase-file" } else { "" };
-    config.read_seed(passphrase).map_err(|error| Failure::Unreachable(format!("{error}{advice}")))
+    config.read_seed(passphrase).map_err(|error| Failure::Local(format!("{error}{advice}")))
 }
 
 /// Reads the seed of a node that was made earlier. Warns if a passphrase was given for an unsealed key, since the
@@ -91,7 +91,7 @@ pub(super) fn create_solo_data(dir: &Path, genesis: &Genesis) -> Result<(), Fail
 pub(super) fn require_data(dir: &Path, genesis: &Genesis, member: &Member) -> Result<(), Failure> {
     let NodeDir { config, later, .. } = NodeDir::as_written(dir)?;
     DataDir::open_for(Arc::new(StdFs), &config.data, genesis.network(), &member.link)
-        .map_err(Failure::unreachable)?;
+        .map_err(Failure::local)?;
     if later.needs_data {
         return Ok(());
     }
@@ -103,7 +103,7 @@ pub(super) fn require_data(dir: &Path, genesis: &Genesis, member: &Member) -> Re
 }
 
 pub(super) fn genesis_json(genesis: &Genesis) -> Result<String, Failure> {
-    serde_json::to_string_pretty(genesis).map(|json| json + "\n").map_err(Failure::unreachable)
+    serde_json::to_string_pretty(genesis).map(|json| json + "\n").map_err(Failure::internal)
 }
 
 /// Returns the address to listen on so that others reach this node at `address`: the same one, or only its port

@@ -71,9 +71,9 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
             let url = |founder: &Member| {
                 logs.iter().find(|log| log.vkey == founder.log)?.url.as_ref().map(ToString::to_string)
             };
-            history.policy_with(epoch, url).map_err(Failure::unreachable)?.ok_or_else(|| {
+            history.policy_with(epoch, url).map_err(Failure::internal)?.ok_or_else(|| {
                 let last = history.epoch();
-                Failure::False(format!(
+                Failure::Rejected(format!(
                     "the council's history ends with epoch {last}, there is no epoch {epoch}"
                 ))
             })?

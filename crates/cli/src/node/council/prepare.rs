@@ -105,7 +105,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         arguments.http_listen.or(chosen.http),
     )?;
     let until = unix_millis() / 1000 + arguments.days * DAY;
-    let until = UnixSeconds::new(until).map_err(Failure::unreachable)?;
+    let until = UnixSeconds::new(until).map_err(Failure::internal)?;
 
     let again = NodeDir::exists(&arguments.dir);
     let former = NodeDir::as_written(&arguments.dir).ok();

@@ -120,7 +120,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let is_synchronous = node.later.is_synchronous(&started.as_ref().unwrap_or(&node).config);
     let config = node.config;
     if let Some(obstacle) = denied_access(&config) {
-        return Err(Failure::Unreachable(obstacle));
+        return Err(Failure::Local(obstacle));
     }
     let restored = Restored::of(&config);
     if let Some(restored) = &restored
@@ -133,7 +133,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let given = arguments.council.as_ref().map(read_history).transpose()?;
     let history = newest_history(given, &config, published.as_deref(), output)?;
     let passphrase = arguments.passphrase.read_for(&config.key)?;
-    let files = config.read_files(passphrase.as_ref().map(|p| p.as_slice())).map_err(Failure::unreachable)?;
+    let files = config.read_files(passphrase.as_ref().map(|p| p.as_slice())).map_err(Failure::local)?;
 
     let lost = lost_members(arguments, &files, &history)?;
     check_stopped(arguments, &config, &history, output)?;
@@ -161,7 +161,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         let restoration = Restoration::survey(&node, &own, &mut remains, &warner(output)).map_err(stopped)?;
         // The restore's record would make up for a missing entry, so the check at the start comes too late.
         check_former_data(&arguments.dir, &config, &files, restoration.plan.size())
-            .map_err(Failure::unreachable)?;
+            .map_err(Failure::local)?;
         let report = Report {
             dir: &arguments.dir,
             node: &node,
@@ -198,9 +198,9 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     }
     let plan = solo.as_ref().map(|solo| &solo.plan);
     let mut prepared =
-        prepare(&config, &files, &history, lost, &mut remains, plan, output).map_err(Failure::unreachable)?;
+        prepare(&config, &files, &history, lost, &mut remains, plan, output).map_err(Failure::local)?;
     LastStop::resolve(&config)
-        .map_err(|error| Failure::Unreachable(format!("can't remove the file last-stop: {error}")))?;
+        .map_err(|error| Failure::Local(format!("can't remove the file last-stop: {error}")))?;
     LastRun::forget_size(&arguments.dir)
         .map_err(|error| files::unwritable(&arguments.dir.join(layout::LAST_RUN), &error))?;
     if let Some(restored) = &restored {
@@ -213,7 +213,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let obstacle = solo.and_then(|solo| solo.copy).filter(|copy| copy.has_damaged_checkpoint);
     print(&prepared, &describe(&prepared, obstacle.is_none()), output);
     obstacle.map_or(Ok(()), |copy| {
-        Err(Failure::Unreachable(format!(
+        Err(Failure::Local(format!(
             "the log is restored, but the file 'checkpoint' in {} is damaged: delete it, and then start the node",
             copy.name
         )))
@@ -256,13 +256,13 @@ fn check_stopped(
         let risk = format!("{running}: starting this copy too would fork the log, or stop that node");
         // Without --accept-risk, the command only reports.
         if arguments.accept_risk && !arguments.evict {
-            return Err(Failure::False(format!("{risk}. Stop it first, or give --evict. {advice}")));
+            return Err(Failure::Rejected(format!("{risk}. Stop it first, or give --evict. {advice}")));
         }
         let advice = if arguments.evict { "Stop that node before you start this one" } else { advice };
         output.complain(&format!("warning: {risk}. {advice}"));
         return Ok(());
     }
-    Err(Failure::False(format!(
+    Err(Failure::Rejected(format!(
         "{running}, and this copy would take its seat: stop that node first, or give --evict. {advice}"
     )))
 }
@@ -354,7 +354,7 @@ fn lost_members(
         } else {
             "a removed member can't rejoin"
         };
-        return Err(Failure::False(format!(
+        return Err(Failure::Rejected(format!(
             "this key of {own} is not a member's in epoch {}: {advice}. If this key joined later, name a newer history with --council",
             history.epoch()
         )));

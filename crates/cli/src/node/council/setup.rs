@@ -85,7 +85,7 @@ impl SetupArguments {
             }
         }
 
-        let link = KeyName::new(name.as_str()).map_err(Failure::unreachable)?;
+        let link = KeyName::new(name.as_str()).map_err(Failure::internal)?;
         let node = Signer::from(SecretKey::Seed { name: link, seed: seed.clone() });
         let author = Author { network: genesis.network(), federation: &member.federation, node: &node };
         let is_founder = genesis.members().iter().any(|founder| *founder.link.key() == node.verifying_key());
@@ -235,7 +235,7 @@ impl Setup {
         // A running node may submit the operations at once, so their keys have to stay whatever fails from here on.
         undo.keep();
         let path = Enrolment::path(&node.config);
-        let json = serde_json::to_string_pretty(&enrolment).map_err(Failure::unreachable)? + "\n";
+        let json = serde_json::to_string_pretty(&enrolment).map_err(Failure::internal)? + "\n";
         files::write_whole(&path, json.as_bytes())?;
         files::sync_directory_of(&path)?;
         timer::use_second_disk(&node, output);

@@ -65,10 +65,10 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     };
     let paths = [std::slice::from_ref(&arguments.change), further].concat();
     let config = NodeDir::in_force(dir)?.config;
-    let genesis = config.read_genesis().map_err(Failure::unreachable)?;
+    let genesis = config.read_genesis().map_err(Failure::local)?;
     let history = read_history(arguments.council.as_deref().unwrap_or(dir.as_os_str()))?;
     if *history.genesis() != genesis {
-        return Err(Failure::False(format!(
+        return Err(Failure::Rejected(format!(
             "the council's genesis is not the one in {}: it is another network's",
             names::shown(&config.genesis)
         )));
@@ -82,7 +82,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     }
     let passphrase = arguments.passphrase.read_for(&config.key)?;
     let secret = key_file::read(&config.key, passphrase.as_ref().map(|p| p.as_slice()));
-    let SecretKey::Seed { seed, .. } = secret.map_err(Failure::unreachable)? else {
+    let SecretKey::Seed { seed, .. } = secret.map_err(Failure::local)? else {
         return Err(Failure::Usage(format!(
             "{} holds a single key, not a node's seed",
             names::shown(&config.key)
@@ -91,12 +91,12 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let vote = history.voting_key(&seed);
     let Some(id) = history.council().id_of(&vote.verifying_key()) else {
         let (name, epoch) = (&config.name, history.epoch());
-        return Err(Failure::False(format!(
+        return Err(Failure::Rejected(format!(
             "{name} is not a member in epoch {epoch}, so its signature would not count: have the members sign, each \
              with its own directory"
         )));
     };
-    change.check_request(&history).map_err(|refusal| Failure::False(refusal.to_string()))?;
+    change.check_request(&history).map_err(|refusal| Failure::Rejected(refusal.to_string()))?;
     output.say(&change_file::describe(&change, &history));
     change_file::warn_of_older_readers(&change, &history, output);
     change_file::warn_of_lost_seat(&change, &history, output);

@@ -8,7 +8,10 @@ use std::{
 use clap::Args;
 use data_encoding::BASE64;
 use jurat_api::{NodeStatus, SubmittedChange, Trouble};
-use jurat_client::registry_json::{KeyQuery, KeyShown};
+use jurat_client::{
+    Request,
+    registry_json::{KeyQuery, KeyShown},
+};
 use jurat_council::{ChangeRefusal, CouncilChange, CouncilHistory, MembershipChange, Newcomer};
 use jurat_crypto::VerifyingKey;
 use jurat_text::{Command, printable};
@@ -124,7 +127,7 @@ async fn review(
     if change.kept_name(history).is_some()
         && registry::rules_at(client).await.is_some_and(|rules| rules < fourth)
     {
-        return Err(Failure::False(format!(
+        return Err(Failure::Rejected(format!(
             "a member keeps its name only from version {fourth} of the rules on. Choose another name, or adopt \
              them first:{}",
             Command::new("jurat proposal create")
@@ -182,7 +185,7 @@ async fn execute(
 ) -> Result<CouncilHistory, Failure> {
     let body = serde_json::to_vec(&SubmittedChange { change: BASE64.encode(&change.encode()) });
     let answer = client
-        .post("/api/v1/council/changes", "application/json", body.map_err(Failure::unreachable)?)
+        .send(Request::post("/api/v1/council/changes", "application/json", body.map_err(Failure::internal)?))
         .await?;
     if let Err(refusal) = answer.success() {
         // A node also refuses this very change if it was executed since the history was fetched.
@@ -304,13 +307,13 @@ async fn warn_of_missing_admission(
 
 async fn fetch_key(client: &Client, key: &VerifyingKey) -> Option<KeyShown> {
     let answer = client.get(&KeyQuery::Key(key.into()).path()).await.ok()?;
-    serde_json::from_slice(&answer.success().ok()?).ok()
+    serde_json::from_slice(&answer).ok()
 }
 
 fn merged(paths: &[PathBuf], history: &CouncilHistory) -> Result<CouncilChange, Failure> {
     let mut changes = paths.iter().map(|path| match change_file::read_signed(path, history)? {
         request if invitation::needs_companions(&request, history) => {
-            Err(Failure::False(format!("{} is not signed: {}", path.display(), invitation::THREE_AT_ONCE)))
+            Err(Failure::Rejected(format!("{} is not signed: {}", path.display(), invitation::THREE_AT_ONCE)))
         }
         change => Ok((path, change)),
     });
@@ -335,7 +338,7 @@ fn is_executed(change: &CouncilChange, history: &CouncilHistory) -> Result<bool,
     match steps.find(|step| change.proposal().is_none() || step.change.rejoin().is_none()) {
         None => Ok(false),
         Some(step) if step.change.has_effect_of(change) => Ok(true),
-        Some(_) => Err(Failure::False(format!(
+        Some(_) => Err(Failure::Rejected(format!(
             "epoch {} has ended with another change, the council is in epoch {}: make a new request with the command \
              that made this one",
             change.epoch(),
@@ -348,8 +351,8 @@ fn refused(refusal: &ChangeRefusal, change: &CouncilChange, history: &CouncilHis
     match refusal {
         ChangeRefusal::TooFew { .. } => {
             let (_, missing) = change_file::support(change, history);
-            Failure::False(format!("{refusal}; not yet signed by {}", missing.join(", ")))
+            Failure::Rejected(format!("{refusal}; not yet signed by {}", missing.join(", ")))
         }
-        _ => Failure::False(refusal.to_string()),
+        _ => Failure::Rejected(refusal.to_string()),
     }
 }

@@ -52,7 +52,7 @@ impl<'a> Wait<'a> {
 
         let awaited = status.map_or_else(|| "the new epoch".into(), |status| self.awaited(status));
         if self.since.elapsed() >= self.limit {
-            return Err(Failure::Unreachable(format!(
+            return Err(Failure::Incomplete(format!(
                 "the change was taken and waits after {} s for {awaited}. Submitting it again is harmless",
                 self.limit.as_secs()
             )));
@@ -71,7 +71,9 @@ impl<'a> Wait<'a> {
         let is_ours = |name: &str| self.change.newcomers().any(|newcomer| newcomer.name.as_str() == name);
         let is_waiting = status.learner.as_ref().is_some_and(|learner| is_ours(&learner.name));
         if is_alone && self.has_had_learner && !is_waiting {
-            return Err(Failure::False("the invitation was called off, or replaced by a later one".into()));
+            return Err(Failure::Rejected(
+                "the invitation was called off, or replaced by a later one".into(),
+            ));
         }
         self.has_had_learner |= is_waiting;
         Ok(())

@@ -34,7 +34,7 @@ impl Nodes {
     /// Starts a member's node. Its log goes to a file in its directory.
     pub(super) fn start(&mut self, council: &Founded, member: usize) -> Result<(), Failure> {
         let dir = &council.members[member].dir;
-        let failed = |error: std::io::Error| Failure::Unreachable(format!("can't start a node: {error}"));
+        let failed = |error: std::io::Error| Failure::Local(format!("can't start a node: {error}"));
         let log = File::options().create(true).append(true).open(log_path(dir)).map_err(failed)?;
         let program = std::env::current_exe().map_err(failed)?;
         let child = Command::new(program)
@@ -54,7 +54,7 @@ impl Nodes {
     /// Kills a node with SIGKILL.
     pub(super) async fn kill(&mut self, member: usize) -> Result<(), Failure> {
         if let Some(mut child) = self.children[member].take() {
-            child.kill().await.map_err(Failure::unreachable)?;
+            child.kill().await.map_err(Failure::local)?;
         }
         Ok(())
     }
@@ -65,7 +65,7 @@ impl Nodes {
             if let Some(child) = child
                 && let Ok(Some(status)) = child.try_wait()
             {
-                return Err(Failure::Unreachable(format!("node-{} ended: {status}", member + 1)));
+                return Err(Failure::Local(format!("node-{} ended: {status}", member + 1)));
             }
         }
         Ok(())
@@ -89,7 +89,7 @@ impl Nodes {
         while !condition().await.unwrap_or(false) {
             self.check()?;
             if Instant::now() > deadline {
-                return Err(Failure::Unreachable(format!("waited {} s for {what}", patience.as_secs())));
+                return Err(Failure::Local(format!("waited {} s for {what}", patience.as_secs())));
             }
             sleep(Duration::from_millis(20)).await;
         }

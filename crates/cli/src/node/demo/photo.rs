@@ -44,8 +44,8 @@ impl<'a> Desk<'a> {
         newsroom::enrol(user, council, 0, "desk").await?;
 
         let addresses = [port.unwrap_or(0), 0].map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
-        let listener = TcpListener::bind(addresses.as_slice()).await.map_err(Failure::unreachable)?;
-        let site = format!("http://{}", listener.local_addr().map_err(Failure::unreachable)?);
+        let listener = TcpListener::bind(addresses.as_slice()).await.map_err(Failure::local)?;
+        let site = format!("http://{}", listener.local_addr().map_err(Failure::local)?);
         Ok(Self { user, vkey: key["vkey"].as_str().unwrap_or_default().to_owned(), listener, site })
     }
 
@@ -89,7 +89,7 @@ impl<'a> Desk<'a> {
         for (name, kind) in
             [(PAGE, "text/html; charset=utf-8"), (PHOTO, "image/jpeg"), (RECEIPT, "text/plain")]
         {
-            let body = Bytes::from(std::fs::read(self.user.path(name)).map_err(Failure::unreachable)?);
+            let body = Bytes::from(std::fs::read(self.user.path(name)).map_err(Failure::local)?);
             site = site.route(&format!("/{name}"), get(([(CONTENT_TYPE, kind)], body)));
         }
         tokio::spawn(axum::serve(self.listener, site).into_future());

@@ -33,7 +33,7 @@ pub(super) struct Receipts {
 
 impl Receipts {
     pub(super) fn new() -> Result<Self, Failure> {
-        let (secret, _) = keygen::generate(KeyName::new("demo.example/you").map_err(Failure::unreachable)?)?;
+        let (secret, _) = keygen::generate(KeyName::new("demo.example/you").map_err(Failure::internal)?)?;
         Ok(Self { attestor: Attestor::from_secret(secret)?, attested: Vec::new() })
     }
 
@@ -46,9 +46,13 @@ impl Receipts {
         // Receipts of other logs may lie beside the file, those of earlier demonstrations too.
         let verified = verify::verify(file, &attested.receipt, &files::read_policy(Path::new(POLICY))?)?;
         let verified =
-            verified.map_err(|failed| Failure::False(format!("{}: {failed}", names::shown(file))))?;
+            verified.map_err(|failed| Failure::CheckFailed(format!("{}: {failed}", names::shown(file))))?;
         if verified.attestor != self.attestor.vkey() {
-            return Err(Failure::False(format!("{}: attested by {}", names::shown(file), verified.attestor)));
+            return Err(Failure::CheckFailed(format!(
+                "{}: attested by {}",
+                names::shown(file),
+                verified.attestor
+            )));
         }
         let text = format!("{}, receipt after {} ms", describe(&attested), took.as_millis());
         self.attested.push((attested, took));

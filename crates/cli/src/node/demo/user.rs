@@ -34,20 +34,20 @@ impl User {
 
     /// Runs a command, and returns the first object that it prints, or `null`.
     pub(super) async fn run(&self, words: &[&str]) -> Result<Value, Failure> {
-        let mut command = Command::new(env::current_exe().map_err(Failure::unreachable)?);
+        let mut command = Command::new(env::current_exe().map_err(Failure::local)?);
         for (name, _) in env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"JURAT_")) {
             command.env_remove(name);
         }
         command.env("JURAT_CONFIG", self.path(SETTINGS)).env("XDG_STATE_HOME", &self.dir);
         command.args(words).arg("--json").current_dir(&self.dir).stdin(Stdio::null()).kill_on_drop(true);
 
-        let ended = command.output().await.map_err(Failure::unreachable)?;
+        let ended = command.output().await.map_err(Failure::local)?;
         let [printed, complaints] = [&ended.stdout, &ended.stderr].map(|text| String::from_utf8_lossy(text));
         if !ended.status.success() {
             let reason = complaints.lines().rfind(|line| !line.starts_with(' ')).unwrap_or(&printed);
-            return Err(Failure::Unreachable(format!("the step {:?} failed: {reason}", words.join(" "))));
+            return Err(Failure::Local(format!("the step {:?} failed: {reason}", words.join(" "))));
         }
-        serde_json::from_str(printed.lines().next().unwrap_or("null")).map_err(Failure::unreachable)
+        serde_json::from_str(printed.lines().next().unwrap_or("null")).map_err(Failure::local)
     }
 
     /// Repeats a question until its answer is right, since news takes a moment to reach every node.
@@ -60,9 +60,10 @@ impl User {
         loop {
             let failure = match self.run(words).await {
                 Ok(answer) if is_right(&answer) => return Ok(answer),
-                Ok(answer) => {
-                    Failure::False(format!("the step {:?} gave a wrong answer: {answer}", words.join(" ")))
-                }
+                Ok(answer) => Failure::CheckFailed(format!(
+                    "the step {:?} gave a wrong answer: {answer}",
+                    words.join(" ")
+                )),
                 Err(failure) => failure,
             };
             if Instant::now() > deadline {

@@ -14,7 +14,7 @@ use crate::{
 
 /// Fails if a bucket refuses its keys, or has a log. Returns false if it is down.
 pub(super) fn try_place(config: &Config, output: Output) -> Result<bool, Failure> {
-    let Some(bucket) = BucketReader::of(config).map_err(Failure::unreachable)? else { return Ok(true) };
+    let Some(bucket) = BucketReader::of(config).map_err(Failure::local)? else { return Ok(true) };
     match bucket.trial() {
         BucketTrial::Passed => Ok(true),
         BucketTrial::Unconditional => {
@@ -24,7 +24,7 @@ pub(super) fn try_place(config: &Config, output: Output) -> Result<bool, Failure
         BucketTrial::Occupied => Err(Failure::Usage(
             "that folder of the bucket has a log already: give --copy an empty one".into(),
         )),
-        BucketTrial::Refused(reason) => Err(Failure::Unreachable(format!(
+        BucketTrial::Refused(reason) => Err(Failure::unreachable(format!(
             "can't use the bucket: {reason}; check --copy, --copy-keys and --copy-region"
         ))),
         BucketTrial::Unreachable(reason) => {
@@ -47,5 +47,5 @@ pub(super) fn start(config: &Config, node: NodeFiles, is_reachable: bool) -> Res
     let run = run_with(unlisted(config), LaterSettings::default(), None, node, stopped, |_| {
         stop.send_replace(true);
     });
-    crate::runtime()?.block_on(Box::pin(run)).map_err(Failure::unreachable)
+    crate::runtime()?.block_on(Box::pin(run)).map_err(Failure::local)
 }

@@ -43,9 +43,9 @@ impl Author<'_> {
     /// Signs the registration of a newcomer's federation. It is recoverable, which it can't choose later.
     pub(crate) fn register(&self, name: &MemberName, spare: &Signer) -> Result<SignedOperation, Failure> {
         let admin =
-            KeySet::new([self.node, spare].map(Signer::verifying_key), 1).map_err(Failure::unreachable)?;
+            KeySet::new([self.node, spare].map(Signer::verifying_key), 1).map_err(Failure::internal)?;
         let settings =
-            Settings::new(Name::new(name.as_str()).map_err(Failure::unreachable)?).with_recovery(true);
+            Settings::new(Name::new(name.as_str()).map_err(Failure::internal)?).with_recovery(true);
         self.sign(1, Act::Register(Registration { admin, teams: Vec::new(), settings }), Some(spare))
     }
 
@@ -67,19 +67,19 @@ impl Author<'_> {
         let message = EnrolmentRequest::message(&name, &key, self.network, self.federation);
         let request = EnrolmentRequest::new(name, key, writer.sign_for(self.network, &message)?);
         let mut enrolment = self.sign(sequence, act, None)?;
-        enrolment.add_request(request).map_err(Failure::unreachable)?;
+        enrolment.add_request(request).map_err(Failure::internal)?;
         Ok(enrolment)
     }
 
     fn sign(&self, sequence: u64, act: Act, new_key: Option<&Signer>) -> Result<SignedOperation, Failure> {
         let operation = Operation { federation: self.federation.clone(), sequence, act };
         let message = operation.message(self.network);
-        let mut complete = SignedOperation::new(operation).map_err(Failure::unreachable)?;
+        let mut complete = SignedOperation::new(operation).map_err(Failure::internal)?;
         for signer in [self.node].into_iter().chain(new_key) {
             let signature = signer.sign_for(self.network, &message)?;
             complete
                 .add(OperationSignature { key: signer.verifying_key(), signature })
-                .map_err(Failure::unreachable)?;
+                .map_err(Failure::internal)?;
         }
         Ok(complete)
     }
@@ -103,7 +103,7 @@ pub(super) fn log(
 
     crate::runtime()?.block_on(submit(unlisted(config), files, operations))?;
     let Some(spare) = spare else { return Ok(()) };
-    KnownAdmins::of(config).add(&[hex(&spare.verifying_key())]).map_err(Failure::unreachable)
+    KnownAdmins::of(config).add(&[hex(&spare.verifying_key())]).map_err(Failure::local)
 }
 
 /// Returns the settings for a brief run on ports that nobody knows.
@@ -132,12 +132,11 @@ async fn submit(
         _ = ready.send(listening.http);
     });
     let requests = async {
-        let address = listening.await.map_err(Failure::unreachable)?;
+        let address = listening.await.map_err(Failure::local)?;
         let client = Client::new(&format!("http://{address}"), TIMEOUT)?;
         for operation in operations {
             let path = "/api/v1/operations?wait=receipt";
-            let answer =
-                client.post(path, "application/octet-stream", operation.encode()).await?.success()?;
+            let answer = client.post(path, "application/octet-stream", operation.encode()).await?;
             serde_json::from_slice::<LoggedReceipt>(&answer)
                 .map_err(|_| Failure::unreachable("the new log gave no receipt in time"))?;
         }
@@ -148,5 +147,5 @@ async fn submit(
         stop.send_replace(true);
         logged
     });
-    ran.map_err(Failure::unreachable).and(logged)
+    ran.map_err(Failure::local).and(logged)
 }

@@ -64,7 +64,7 @@ pub(super) fn make(arguments: &Arguments, output: Output) -> Result<(), Failure>
     }
     let name = MemberName::new(name.to_owned()).map_err(|error| Failure::Usage(error.to_string()))?;
     let mut bytes = Zeroizing::new([0; 32]);
-    key_file::fill(&mut *bytes).map_err(Failure::unreachable)?;
+    key_file::fill(&mut *bytes).map_err(Failure::local)?;
     let seed = Seed::from_bytes(*bytes);
     let witness = follower_witness(log.origin(), &name, &seed).map_err(Failure::Usage)?;
     let address = guest
@@ -75,10 +75,10 @@ pub(super) fn make(arguments: &Arguments, output: Output) -> Result<(), Failure>
     files::make_empty_dir(dir)?;
     let policy = dir.join("policy");
     files::write_whole(&policy, log.policy().to_string().as_bytes())?;
-    let key_name = KeyName::new(name.as_str()).map_err(Failure::unreachable)?;
+    let key_name = KeyName::new(name.as_str()).map_err(Failure::internal)?;
     let secret = SecretKey::Seed { name: key_name, seed };
     key_file::write(&dir.join("node.key"), &secret, passphrase.as_deref().map(Vec::as_slice))
-        .map_err(Failure::unreachable)?;
+        .map_err(Failure::from)?;
     let network = council.as_ref().map(|council| council.genesis().network().0.to_string());
     let faulty = council
         .as_ref()
@@ -90,7 +90,7 @@ pub(super) fn make(arguments: &Arguments, output: Output) -> Result<(), Failure>
         ));
     }
     let history = council.as_ref().map_or_default(CouncilHistory::to_json);
-    mirror_dir(&dir.join("mirrors")).add(&log, history.as_bytes()).map_err(Failure::unreachable)?;
+    mirror_dir(&dir.join("mirrors")).add(&log, history.as_bytes()).map_err(Failure::local)?;
     let sections = outgoing_section(is_private) + &mail_section(arguments);
     files::write_whole(&dir.join("node.toml"), node_toml(&name, &log, http, &sections).as_bytes())?;
     if *guest && let Some(council) = &council {

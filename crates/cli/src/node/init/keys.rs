@@ -38,7 +38,7 @@ pub(crate) fn generate(
         Failure::Usage(format!("can't name a key after the file {}: {error}", names::shown(path)))
     })?;
     let (secret, _) = keygen::generate(name)?;
-    key_file::write(path, &secret, passphrase).map_err(Failure::unreachable)?;
+    key_file::write(path, &secret, passphrase).map_err(Failure::from)?;
     undo.add_file(path);
     // The registry must not get a key that a power cut can still take.
     files::sync_directory_of(path)?;

@@ -115,19 +115,19 @@ pub(super) fn make(arguments: &Arguments, output: Output) -> Result<(), Failure>
         configure_copy(dir, copy, public)?;
     }
     let config = NodeDir::as_written(dir)?.config;
-    let node = config.read_files(passphrase).map_err(Failure::unreachable)?;
+    let node = config.read_files(passphrase).map_err(Failure::local)?;
     let genesis = node.genesis.clone();
     let proxy = dir.join(layout::PROXY);
     if let Some(site) = site {
         files::write_whole(&proxy, site.nginx(&config).as_bytes())?;
-        let policy = genesis.policy(&[site.to_string()]).map_err(Failure::unreachable)?;
+        let policy = genesis.policy(&[site.to_string()]).map_err(Failure::internal)?;
         files::write_whole(&made.policy, policy.to_string().as_bytes())?;
     }
-    jurat_server::check(&config, &node).map_err(Failure::unreachable)?;
+    jurat_server::check(&config, &node).map_err(Failure::local)?;
     let is_reachable = copy::try_place(&config, output)?;
     mail::set_price(dir, &genesis.rules().work)?;
 
-    let federation = FederationId::new(format!("fed:{name}")).map_err(Failure::unreachable)?;
+    let federation = FederationId::new(format!("fed:{name}")).map_err(Failure::internal)?;
     let again = NodeFiles {
         genesis: genesis.clone(),
         council: None,
@@ -256,7 +256,11 @@ fn configure_copy(dir: &Path, copy: &str, arguments: &PublicArguments) -> Result
     if let Some(keys) = &arguments.copy_keys {
         // The service can't read a file in somebody's home.
         copy_secret(keys, dir).map_err(|error| {
-            Failure::Unreachable(format!("can't copy the bucket's keys from {}: {error}", names::shown(keys)))
+            Failure::io(
+                keys,
+                &error,
+                format!("can't copy the bucket's keys from {}: {error}", names::shown(keys)),
+            )
         })?;
         settings.set("publish.keys", BUCKET_KEYS)?;
     }

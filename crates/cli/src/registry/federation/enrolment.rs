@@ -194,7 +194,7 @@ pub(super) fn add(context: &Context, arguments: &AddArguments, output: Output) -
         until.map_or(Ok(()), |until| expiry::set(context, &by.federation, &keys, until, ask, output))
     };
     if signers.is_empty() && requests.is_empty() {
-        Err(Failure::False("no request is new, so nothing has changed".into()))
+        Err(Failure::Rejected("no request is new, so nothing has changed".into()))
     } else if signers.is_empty() && ask.can_repeat() {
         requests.chunks(MAX_KEYS).try_for_each(enrol)
     } else {
@@ -214,18 +214,18 @@ fn new_requests(
     let mut requests = BTreeMap::new();
     for (path, file) in files {
         check_addressee(file, network, &by.federation)
-            .map_err(|reason| Failure::False(format!("{path} {reason}")))?;
+            .map_err(|reason| Failure::Rejected(format!("{path} {reason}")))?;
         requests.insert(hex(&file.request.key), (path, &file.request));
     }
 
     if let Some(client) = client {
         if ask.rules(context)? < RulesVersion::FIFTH.number() {
-            return Err(Failure::False(NEEDS_LATER_RULES.into()));
+            return Err(Failure::Rejected(NEEDS_LATER_RULES.into()));
         }
         for known in OpenRegistry::Node(client).attestors(&by.federation)?.answer.attestors {
             if let Some((path, _)) = requests.remove(&known.key) {
                 if until.is_some() && known.revoked_at.is_none() {
-                    return Err(Failure::False(format!(
+                    return Err(Failure::Rejected(format!(
                         "{path} is enrolled already, without an end: use 'jurat federation retire-key --until'"
                     )));
                 }

@@ -54,7 +54,7 @@ pub(super) fn set(
     // Between the two operations, a key's holder could replace it with a key that has no end.
     for key in keys {
         if is_replaced(context, key, arguments)? {
-            return Err(Failure::False(format!(
+            return Err(Failure::Rejected(format!(
                 "a key was replaced before it got its end, and its successor has none; to stop both:{}",
                 retirement(key).flag("--with-successors --key ADMIN").line()
             )));

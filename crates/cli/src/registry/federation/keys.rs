@@ -149,7 +149,7 @@ pub(super) fn retire(context: &Context, arguments: &RetireArguments, output: Out
     retirement.tell(*with_successors, output);
     if let Some(until) = retirement.works_until.filter(|_| rules < RegistryRules::Third.number()) {
         let latest = RegistryRules::Third;
-        return Err(Failure::False(format!(
+        return Err(Failure::Rejected(format!(
             "the key was replaced or revoked and works until {until}: version {rules} of the registry's rules can't end \
              that sooner, version {latest} can:{}",
             adoption_of(latest.number()).line()
@@ -208,7 +208,7 @@ impl EndArguments {
     fn proven_end(&self, context: &Context, key: &VerifyingKey) -> Result<Option<OrderedTime>, Failure> {
         let Some(client) = self.ask.client(context)? else { return Ok(None) };
         KeyLoss::since(context.location_of(&client)?, &self.ask.history(context)?, key).map_err(|failure| {
-            Failure::Unreachable(format!(
+            Failure::Incomplete(format!(
                 "nothing was sent, since the node doesn't prove that the key was replaced before the theft: {failure}; \
                  ask another node, or give --with-successors or --keep-successors"
             ))

@@ -109,7 +109,7 @@ impl RequestFile {
             federation: self.federation.clone(),
             request: RequestLine::new(&self.request),
         };
-        Ok(serde_json::to_string_pretty(&document).map_err(Failure::unreachable)? + "\n")
+        Ok(serde_json::to_string_pretty(&document).map_err(Failure::internal)? + "\n")
     }
 }
 

@@ -66,14 +66,14 @@ impl TypedKey {
         found.dedup();
         match found.as_slice() {
             [one] => key_of_hex(one)
-                .ok_or_else(|| Failure::Unreachable(format!("the node says that {one} is a key; it is not"))),
-            [] => Err(Failure::False(format!(
+                .ok_or_else(|| Failure::BadResponse(format!("the node says that {one} is a key; it is not"))),
+            [] => Err(Failure::Rejected(format!(
                 "{of} uses no key {start}.. for its admins, teams or attestors; this lists them all:{}",
                 Command::new("jurat federation show").operand(of, "FEDERATION").line()
             ))),
             several => {
                 let several: Vec<_> = several.iter().map(|key| fingerprint_of(key)).collect();
-                Err(Failure::False(format!("{start} begins several keys: {}", several.join(", "))))
+                Err(Failure::Rejected(format!("{start} begins several keys: {}", several.join(", "))))
             }
         }
     }

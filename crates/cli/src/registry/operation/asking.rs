@@ -208,7 +208,7 @@ impl AskArguments {
     ) -> Result<(), Failure> {
         let client = self.client(context)?;
         let network = self.history(context)?.genesis().network();
-        let signed = SignedOperation::new(operation).map_err(Failure::unreachable)?;
+        let signed = SignedOperation::new(operation).map_err(Failure::internal)?;
         let mut file = OperationFile { network, signed };
         file.sign(signer)?;
         self.deliver(context, &mut file, client, output)
@@ -352,7 +352,7 @@ pub(crate) fn ask_as(
     let signed = SignedOperation::new(operation).map_err(|error| Failure::Usage(error.to_string()))?;
     let mut file = OperationFile { network, signed };
     for request in enrolments {
-        file.signed.add_request(request.clone()).map_err(Failure::unreachable)?;
+        file.signed.add_request(request.clone()).map_err(Failure::internal)?;
     }
     if arguments.keys.is_empty() {
         sign_by_default(context, &mut file, client.as_ref(), &arguments.passphrase, output)?;
@@ -368,7 +368,7 @@ fn require_fourth_rules(rules: u8, what: &str) -> Result<(), Failure> {
     if rules >= fourth.number() {
         return Ok(());
     }
-    Err(Failure::False(format!(
+    Err(Failure::Rejected(format!(
         "{what} needs version {fourth} of the registry's rules, and this log has version {rules}: its council has to \
          adopt them first:{}",
         adoption_of(fourth.number()).line()
@@ -523,13 +523,17 @@ pub(super) fn submit(
     let path = "/api/v1/operations?wait=receipt";
     let receipt_in = |answer: &[u8]| {
         let line: LoggedReceipt = serde_json::from_slice(answer)
-            .map_err(|error| Failure::Unreachable(format!("the node's answer makes no sense: {error}")))?;
-        line.check(&leaf, None).map_err(Failure::False).map(|()| line)
+            .map_err(|error| Failure::BadResponse(format!("the node's answer makes no sense: {error}")))?;
+        line.check(&leaf, None).map_err(Failure::CheckFailed).map(|()| line)
     };
     let line = log.submit(|node| {
-        let reply = runtime.block_on(node.post_reply(path, "application/octet-stream", body.clone()))?;
+        let reply = runtime.block_on(node.send(jurat_client::Request::post(
+            path,
+            "application/octet-stream",
+            body.clone(),
+        )))?;
         let accepted = reply.success().map_err(|refusal| {
-            Failure::from(refusal.problem().clone()).map(|_| describe_refusal(file, origin, node, &refusal))
+            Failure::from(refusal.clone()).map(|_| describe_refusal(file, origin, node, &refusal))
         })?;
         Ok(receipt_in(&accepted))
     })?;

@@ -87,7 +87,7 @@ impl OperationFile {
     /// Reads a file and checks its signatures. The registry decides whether they suffice.
     pub(super) fn read(path: &Path) -> Result<Self, Failure> {
         if let Ok(Some(_)) = RequestFile::read(path) {
-            return Err(Failure::False(format!(
+            return Err(Failure::Malformed(format!(
                 "{} is a request to enrol, which an admin submits:{}",
                 path.display(),
                 Command::new("jurat federation add-attestors").path(path, "REQUEST").line()
@@ -95,7 +95,10 @@ impl OperationFile {
         }
         let json = files::read_text(path, MAX_BYTES, "operation file")?;
         Self::parse(&json).map_err(|reason| {
-            Failure::False(format!("{} is not an operation file: {reason}; create it again", path.display()))
+            Failure::Malformed(format!(
+                "{} is not an operation file: {reason}; create it again",
+                path.display()
+            ))
         })
     }
 
@@ -138,7 +141,7 @@ impl OperationFile {
         let mut signed =
             SignedOperation::new(operation).map_err(|error| Failure::Usage(error.to_string()))?;
         for request in self.signed.requests() {
-            signed.add_request(request.clone()).map_err(Failure::unreachable)?;
+            signed.add_request(request.clone()).map_err(Failure::internal)?;
         }
         Ok(Self { network: self.network, signed })
     }
@@ -165,7 +168,7 @@ impl OperationFile {
     }
 
     fn to_json(&self) -> Result<String, Failure> {
-        Ok(serde_json::to_string_pretty(&Document::new(self)).map_err(Failure::unreachable)? + "\n")
+        Ok(serde_json::to_string_pretty(&Document::new(self)).map_err(Failure::internal)? + "\n")
     }
 
     /// Describes the operation in words, for people.

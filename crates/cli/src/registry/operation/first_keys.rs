@@ -81,7 +81,7 @@ impl FirstKeys {
         let start = Instant::now();
         while last_sequence(registry, operation)?.saturating_add(1) < self.next_sequence() {
             if start.elapsed() > ENROLMENT_TIMEOUT {
-                return Err(Failure::Unreachable(format!(
+                return Err(Failure::Incomplete(format!(
                     "nothing was submitted, since it would void the waiting enrolment of {}. The node enrols them once it \
                      runs with a quorum: repeat this when the node's status no longer lists them:{}",
                     self.files(),

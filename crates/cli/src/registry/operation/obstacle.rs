@@ -3,7 +3,10 @@
 use std::path::Path;
 
 use hyper::StatusCode;
-use jurat_client::registry_json::{FederationShown, ProposalShown, Query, Sequences, Summary};
+use jurat_client::{
+    Request,
+    registry_json::{FederationShown, ProposalShown, Query, Sequences, Summary},
+};
 use jurat_text::Command;
 use jurat_trust::{Act, Operation, ProposalId, ProposalStatus};
 
@@ -99,7 +102,7 @@ fn record_of(file: &OperationFile, registry: &OpenRegistry) -> Option<String> {
     let OpenRegistry::Node(client) = registry else { return None };
     // An operation that the registry has refused gets no receipt.
     let path = format!("/api/v1/receipts/{}", file.to_entry().ok()?.leaf_hash());
-    let answer = crate::runtime().ok()?.block_on(client.get(&path)).ok()?;
+    let answer = crate::runtime().ok()?.block_on(client.send(Request::get(&path))).ok()?;
     (answer.status == StatusCode::OK).then(|| "the log has it".into())
 }
 

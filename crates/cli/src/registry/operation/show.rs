@@ -56,7 +56,7 @@ struct OperationJson {
 }
 
 pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    if let Some(request) = RequestFile::read(&arguments.file).map_err(Failure::False)? {
+    if let Some(request) = RequestFile::read(&arguments.file).map_err(Failure::Malformed)? {
         show_request(&arguments.file, &request, output);
         return Ok(());
     }

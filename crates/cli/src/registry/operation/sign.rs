@@ -76,13 +76,13 @@ fn renew(
         return Err(Failure::Usage("this operation has no sequence number that could be used up".into()));
     }
     if registry.ask::<Summary>(&Query::Summary)?.answer.network != file.network.to_string() {
-        return Err(Failure::False(format!(
+        return Err(Failure::Rejected(format!(
             "the operation is for network {}, which is not this node's",
             file.network
         )));
     }
     if let Some(why) = beyond_renewal(&arguments.file, &file, registry) {
-        return Err(Failure::False(why));
+        return Err(Failure::Rejected(why));
     }
 
     let next = last_sequence(registry, file.operation())?.saturating_add(1);

@@ -171,7 +171,7 @@ impl<'a> Theft<'a> {
                     Ok(Entry::OrderedTime(_)) => found.append(&mut undated),
                     Ok(Entry::RegistryOperation(operation)) => {
                         let signed =
-                            SignedOperation::decode(operation.as_bytes()).map_err(Failure::unreachable)?;
+                            SignedOperation::decode(operation.as_bytes()).map_err(Failure::bad_response)?;
                         let operation = signed.operation();
                         if operation.federation == *federation && !newcomers(&operation.act).is_empty() {
                             undated.push((first + offset as u64, signed));

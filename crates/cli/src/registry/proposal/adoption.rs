@@ -52,7 +52,7 @@ pub(super) fn check_members(
     if older.is_empty() {
         return Ok(());
     }
-    Err(Failure::False(format!(
+    Err(Failure::Rejected(format!(
         "the programs of {} don't know version {rules} of the rules, and would stop: upgrade them first",
         older.join(", ")
     )))
@@ -69,7 +69,7 @@ pub(super) fn require_preparation(
     let Some(client) = ask.client(context)? else { return Ok(()) };
     let Summary { rules: in_force, .. } = ask_node(&client, &Query::Summary)?.answer;
     if in_force >= rules.number() && ask.sign_only.is_none() {
-        return Err(Failure::False(format!(
+        return Err(Failure::Rejected(format!(
             "version {in_force} of the rules is in force, so {rules} can't be adopted"
         )));
     }
@@ -78,7 +78,7 @@ pub(super) fn require_preparation(
     }
 
     let has_team = team.is_some() && !ask.is_by_node_alone();
-    let failure = if team.is_some() { Failure::False } else { Failure::Usage };
+    let failure = if team.is_some() { Failure::Rejected } else { Failure::Usage };
     let named = [&by.federation].into_iter().chain(affects.iter().filter(|id| **id != by.federation));
     let named = named.map(|id| Ok(ask_node(&client, &Query::Federation(id.clone()))?.answer));
     let named: Vec<FederationShown> = named.collect::<Result<_, Failure>>()?;
@@ -88,7 +88,7 @@ pub(super) fn require_preparation(
     }
 
     let reachable = reachable_rules(rules, client, &named, output).map_err(|error| match error {
-        Failure::False(message) => failure(message),
+        Failure::Rejected(message) => failure(message),
         other => other,
     })?;
     output.say(&steps(reachable, in_force, arguments, &named).join("\n"));
@@ -158,7 +158,7 @@ fn reachable_rules(
         ));
     }
     let others: Vec<_> = present.iter().filter(|id| !is_named(id)).map(FederationId::as_str).collect();
-    Err(Failure::False(format!(
+    Err(Failure::Rejected(format!(
         "version {in_force} of the rules needs --affects for {} more of the members' federations ({}); the proposal waits \
          for all that it names, so leave out absent operators",
         of_records.min(of_members).max(1),

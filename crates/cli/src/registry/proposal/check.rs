@@ -206,7 +206,7 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     warn_of_uncounted_risks(&registry, proposal, &checked.risks, output)?;
     match checked.needs().status {
         ProposalStatus::Approved => Ok(()),
-        status => Err(Failure::False(format!("the proposal is {status}"))),
+        status => Err(Failure::CheckFailed(format!("the proposal is {status}"))),
     }
 }
 

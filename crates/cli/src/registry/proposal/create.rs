@@ -258,12 +258,9 @@ impl What {
                 ActionType::new(BULLETIN_PRICE).map_err(|error| Failure::Usage(error.to_string()))?;
             return Ok((action, effort.to_be_bytes().into()));
         } else if let Some(admission) = self.admission() {
-            return Ok((
-                ActionType::new(Admission::TYPE).map_err(Failure::unreachable)?,
-                admission.payload(),
-            ));
+            return Ok((ActionType::new(Admission::TYPE).map_err(Failure::internal)?, admission.payload()));
         } else if let settings @ [_, ..] = self.terms.settings().as_slice() {
-            let action = ActionType::new(WriterSetting::TYPE).map_err(Failure::unreachable)?;
+            let action = ActionType::new(WriterSetting::TYPE).map_err(Failure::internal)?;
             return Ok((action, WriterSetting::payload(settings)));
         } else if let Some(federation) = &self.suspend {
             Action::Suspend(federation.clone())
@@ -367,12 +364,12 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
         output.complain(&crate::shared::seats::lost_seat_warning(federation.as_str(), federation.as_str()));
     }
     let (action, payload) = if must_reclaim_votes(context, arguments)? {
-        (ActionType::new(RECLAIM_VOTES).map_err(Failure::unreachable)?, Vec::new())
+        (ActionType::new(RECLAIM_VOTES).map_err(Failure::internal)?, Vec::new())
     } else if let Some(node) = arguments.ask.node.as_ref().filter(|_| !arguments.what.erase.is_empty()) {
         arguments.ask.require_fourth_rules(context, "an erasure")?;
         let tombstones =
             crate::shared::log_source::redactions::tombstones_at(node, &arguments.what.erase, output)?;
-        (ActionType::new(jurat_trust::ERASE).map_err(Failure::unreachable)?, tombstones)
+        (ActionType::new(jurat_trust::ERASE).map_err(Failure::internal)?, tombstones)
     } else {
         arguments.what.read()?
     };

@@ -42,7 +42,7 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     let text = match format {
         Format::Svg => graph.answer.to_svg(),
         Format::Dot => graph.answer.to_dot(),
-        Format::Json => serde_json::to_string(&graph).map_err(Failure::unreachable)? + "\n",
+        Format::Json => serde_json::to_string(&graph).map_err(Failure::internal)? + "\n",
     };
     match &arguments.out {
         Some(path) => files::write_result(path, text.as_bytes(), "such a drawing", is_graph),

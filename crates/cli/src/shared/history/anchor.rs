@@ -75,14 +75,14 @@ fn check_agreement(file: &Path, known: &CouncilHistory, offered: &CouncilHistory
     let shown = names::shown(file);
     let [ours, theirs] = [known, offered].map(|history| history.genesis().network());
     if ours != theirs {
-        return Err(Failure::False(format!("{shown} is of network {ours}, and the source of {theirs}")));
+        return Err(Failure::Rejected(format!("{shown} is of network {ours}, and the source of {theirs}")));
     }
     let Some(epoch) = first_conflict(known, offered) else { return Ok(()) };
 
     let json = offered.to_json();
     let evidence = file.with_extension(format!("{:.16}.evidence", Digest::of(json.as_bytes()).to_string()));
     files::write_whole(&evidence, json.as_bytes())?;
-    Err(Failure::False(format!(
+    Err(Failure::Fork(format!(
         "the source's history conflicts with {shown} at the end of epoch {epoch}: rely on neither until you have asked \
          the members. This names the signers:{}",
         Command::new("jurat evidence verify")

@@ -23,9 +23,8 @@ pub(crate) fn or_ask(given: Option<Zeroizing<Vec<u8>>>) -> Result<Option<Zeroizi
         return Ok(given);
     }
     let ask = |question| {
-        read_hidden(&Term::stderr(), question).map_err(|error| {
-            Failure::Unreachable(format!("can't read the passphrase from the terminal: {error}"))
-        })
+        read_hidden(&Term::stderr(), question)
+            .map_err(|error| Failure::Local(format!("can't read the passphrase from the terminal: {error}")))
     };
     let typed = ask("New passphrase (empty for none): ")?;
     if typed.is_empty() {

@@ -116,7 +116,7 @@ pub(crate) fn for_new_node(given: &PassphraseArguments) -> Result<Option<Zeroizi
 fn first_line(bytes: &[u8]) -> Result<Zeroizing<Vec<u8>>, Failure> {
     let text = decode_text(bytes)
         .map(String::from)
-        .map_err(|reason| Failure::Unreachable(format!("can't use the passphrase: {reason}")))?;
+        .map_err(|reason| Failure::Passphrase(format!("can't use the passphrase: {reason}")))?;
     match Zeroizing::new(text).split(['\n', '\r']).next() {
         Some(line) if !line.is_empty() => Ok(Zeroizing::new(line.into())),
         _ => Err(Failure::Usage("the passphrase is empty".into())),
@@ -181,9 +181,9 @@ pub(super) fn read_hidden(terminal: &Term, question: &str) -> io::Result<Zeroizi
 fn ask(question: &str) -> Result<Zeroizing<Vec<u8>>, Failure> {
     let terminal =
         terminal().filter(Term::is_term).ok_or_else(|| io::Error::from(io::ErrorKind::NotConnected));
-    let typed = terminal.and_then(|terminal| read_hidden(&terminal, question)).map_err(|error| {
-        Failure::Unreachable(format!("can't read the passphrase from the terminal: {error}"))
-    })?;
+    let typed = terminal
+        .and_then(|terminal| read_hidden(&terminal, question))
+        .map_err(|error| Failure::Local(format!("can't read the passphrase from the terminal: {error}")))?;
     if typed.is_empty() {
         return Err(Failure::Usage("the passphrase is empty".into()));
     }

@@ -43,7 +43,7 @@ pub(crate) fn check_node(key: &Path, client: &Client) -> Result<(), Failure> {
 /// Fails if a key is a node's directory, and `other`, the network of `node`, is not its own.
 pub(crate) fn check_network(key: &Path, other: NetworkId, node: &dyn Display) -> Result<(), Failure> {
     let Some(own) = network_of(key).filter(|own| *own != other) else { return Ok(()) };
-    Err(Failure::False(format!(
+    Err(Failure::Rejected(format!(
         "{} is a node of network {own}, and signs nothing for network {other}, to which {node} belongs: name a node of its \
          own network; nothing was sent",
         names::shown(key)
@@ -58,7 +58,7 @@ fn network_of(dir: &Path) -> Option<NetworkId> {
 /// Opens the key of someone who writes sealed messages. It also opens their answers, so the secret itself is needed.
 pub(crate) fn key_for_messages(path: &Path, passphrase: &PassphraseArguments) -> Result<SigningKey, Failure> {
     let refusal = || {
-        Failure::Unreachable(format!(
+        Failure::Local(format!(
             "{} is a public key, and ssh-agent can't serve here: answers are sealed to this key, and an agent signs but \
              can't decrypt; give a secret key's file, or leave out --key to use eight words",
             names::shown(path)
@@ -77,7 +77,7 @@ fn open_file(path: &Path, passphrase: &PassphraseArguments) -> Result<Signer, Fa
         return Signer::open_with(path, || passphrase.read());
     }
     Signer::open_with(path, || match passphrase.read_for(path)? {
-        None if key_file::is_sealed(path) => Err(Failure::Unreachable(format!(
+        None if key_file::is_sealed(path) => Err(Failure::Passphrase(format!(
             "{} is sealed, and a passphrase is needed: give --passphrase-file, or set {PASSPHRASE_VARIABLE}",
             names::shown(path)
         ))),

@@ -29,7 +29,7 @@ impl NodeFiles {
 
     /// Replaces a bundle's withheld entries by their placeholders.
     fn redact(&self, coord: TileCoord, bundle: &[u8]) -> Result<Vec<u8>, Failure> {
-        let withheld = Withheld::read(&self.withheld).map_err(Failure::unreachable)?;
+        let withheld = Withheld::read(&self.withheld).map_err(Failure::local)?;
         if withheld.0.is_empty() {
             return Ok(bundle.into());
         }
@@ -39,7 +39,7 @@ impl NodeFiles {
             let cause = Cause::Withheld(reason.clone());
             Some(Redaction { tombstone: Tombstone::of(index, item)?, cause }.encode())
         });
-        redacted.ok_or_else(|| Failure::Unreachable(format!("{} is damaged", coord.path())))
+        redacted.ok_or_else(|| Failure::Local(format!("{} is damaged", coord.path())))
     }
 }
 

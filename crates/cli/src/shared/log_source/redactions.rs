@@ -36,14 +36,14 @@ pub(crate) fn tombstones_at(node: &str, indices: &[LeafIndex], output: Output) -
         let entry = log.entry(index.value())?;
         let tombstone = match log.redaction(&entry) {
             Some(erased) if erased.decision().is_some() => {
-                return Err(Failure::False(format!("{erased} already")));
+                return Err(Failure::Rejected(format!("{erased} already")));
             }
             // Every member compares the node's word with the entry.
             Some(withheld) => Some(withheld.tombstone),
             None => Tombstone::of(*index, &entry).filter(|_| is_erasable(&entry)),
         };
         tombstones.push(tombstone.ok_or_else(|| {
-            Failure::False(format!(
+            Failure::Rejected(format!(
                 "entry {index} can't be erased: only attestations other than withdrawals, and refused entries can; \
                  'jurat log withhold' stops a node from serving it"
             ))

@@ -121,7 +121,7 @@ impl Overrides {
         command.try_get_matches_from(["run"]).and_then(|matches| Self::from_arg_matches(&matches)).map_err(
             |error| {
                 let reason = error.to_string();
-                Failure::False(format!(
+                Failure::Rejected(format!(
                     "a variable keeps the node from starting: {}",
                     reason.lines().next().unwrap_or_default().trim_start_matches("error: ")
                 ))

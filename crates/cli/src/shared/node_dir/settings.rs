@@ -25,14 +25,14 @@ impl Settings {
         let path = dir.join(layout::SETTINGS);
         let shown = names::shown(&path);
         if !path.is_file() && path.try_exists().is_ok() {
-            return Err(Failure::Unreachable(format!("{shown} is missing: name a node's directory")));
+            return Err(Failure::NotFound(format!("{shown} is missing: name a node's directory")));
         }
         let text = files::read_text(&path, MAX_BYTES, "configuration")?;
         Self::parse(&String::from_utf8_lossy(&text)).map_err(|failure| failure.about(&shown))
     }
 
     fn parse(text: &str) -> Result<Self, Failure> {
-        text.parse().map(Self).map_err(|error| Failure::Unreachable(error.message().into()))
+        text.parse().map(Self).map_err(|error| Failure::Local(error.message().into()))
     }
 
     pub(crate) fn write(&self, dir: &Path) -> Result<(), Failure> {
@@ -66,7 +66,7 @@ impl Settings {
                 toml_values::set(table, name, address.into());
             } else {
                 // Names are quoted as in a new node's file, whether or not they have dots.
-                let key: Key = Value::from(*name).to_string().parse().map_err(Failure::unreachable)?;
+                let key: Key = Value::from(*name).to_string().parse().map_err(Failure::internal)?;
                 table.entry_format(&key).or_insert(address.into());
             }
         }
@@ -102,7 +102,7 @@ impl Settings {
 
     /// Returns a section, which is added if it is missing. The top of the file has the empty name.
     fn section(&mut self, section: &str) -> Result<&mut dyn TableLike, Failure> {
-        let malformed = || Failure::Unreachable(format!("{section} in node.toml is not a table"));
+        let malformed = || Failure::Local(format!("{section} in node.toml is not a table"));
         let mut item = self.0.as_item_mut();
         for name in section.split_terminator('.') {
             let empty = if item.is_inline_table() {

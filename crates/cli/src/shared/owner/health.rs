@@ -27,7 +27,7 @@ pub(crate) fn health(dir: &Path) -> Result<Option<Health>, Unserved> {
 /// Prints the warnings of a node after a command, whose result stays as it is.
 pub(crate) fn with_warnings(dir: &Path, result: Result<(), Failure>, output: Output) -> Result<(), Failure> {
     let failure = result.as_ref().err();
-    if matches!(failure, Some(Failure::NodeAbsent(_))) {
+    if matches!(failure, Some(Failure::Unreachable { .. })) {
         return result;
     }
 

@@ -4,7 +4,10 @@ use std::ffi::OsString;
 
 use clap::Args;
 use hyper::StatusCode;
-use jurat_client::registry_json::{AsOf, AttestorPage, KeyQuery, KeyShown, MAX_PAGE, Query, QueryError};
+use jurat_client::{
+    Request,
+    registry_json::{AsOf, AttestorPage, KeyQuery, KeyShown, MAX_PAGE, Query, QueryError},
+};
 use jurat_council::CouncilHistory;
 use jurat_crypto::VerifyingKey;
 use jurat_trust::{FederationId, Registry, TrustGraph};
@@ -123,7 +126,7 @@ impl OpenRegistry {
                 return Ok(page);
             }
         }
-        Err(Failure::Unreachable(format!("the list of the attestors of {federation} does not end")))
+        Err(Failure::BadResponse(format!("the list of the attestors of {federation} does not end")))
     }
 
     fn answer<T: DeserializeOwned>(
@@ -135,8 +138,8 @@ impl OpenRegistry {
             Self::Node(client) => get(client, path),
             Self::Replayed(replayed) => {
                 let Replayed { registry, checkpoint, .. } = &**replayed;
-                let answer = answer_of(registry).map_err(|error| Failure::False(error.to_string()))?;
-                let answer = serde_json::from_value(answer).map_err(Failure::unreachable)?;
+                let answer = answer_of(registry).map_err(|error| Failure::Rejected(error.to_string()))?;
+                let answer = serde_json::from_value(answer).map_err(Failure::bad_response)?;
                 Ok(AsOf::new(checkpoint.size().value(), checkpoint.root(), registry, answer))
             }
         }
@@ -160,7 +163,7 @@ impl OpenRegistry {
 /// Returns `None` for an answer that a node lacks because its program is older than the query.
 pub(crate) fn if_offered<T>(answer: Result<AsOf<T>, Failure>) -> Result<Option<T>, Failure> {
     match answer {
-        Err(Failure::False(_)) => Ok(None),
+        Err(failure) if failure.is_negative() => Ok(None),
         answer => Ok(Some(answer?.answer)),
     }
 }
@@ -172,15 +175,15 @@ pub(crate) fn ask_node<T: DeserializeOwned>(client: &Client, query: &Query) -> R
 
 fn history(client: &Client) -> Option<CouncilHistory> {
     let answer = crate::runtime().ok()?.block_on(client.get("/api/v1/council")).ok()?;
-    CouncilHistory::from_json(&answer.success().ok()?).ok()
+    CouncilHistory::from_json(&answer).ok()
 }
 
 fn get<T: DeserializeOwned>(client: &Client, path: &str) -> Result<AsOf<T>, Failure> {
-    let answer = crate::runtime()?.block_on(client.get(path))?;
+    let answer = crate::runtime()?.block_on(client.send(Request::get(path)))?;
     if answer.status == StatusCode::NOT_FOUND {
         // The node is there, but the subject of the query is not.
-        return Err(Failure::False(answer.problem().detail));
+        return Err(Failure::Rejected(answer.refusal().problem().detail.clone()));
     }
     serde_json::from_slice(&answer.success()?)
-        .map_err(|error| Failure::Unreachable(format!("the node's answer makes no sense: {error}")))
+        .map_err(|error| Failure::BadResponse(format!("the node's answer makes no sense: {error}")))
 }

@@ -57,13 +57,13 @@ impl TypedProposal {
             }
         }
         match found.as_slice() {
-            [one] => ProposalId::from_str(one).map_err(Failure::unreachable),
-            [] => Err(Failure::False(format!(
+            [one] => ProposalId::from_str(one).map_err(Failure::bad_response),
+            [] => Err(Failure::Rejected(format!(
                 "there is no proposal {start}..; 'jurat proposal list' has them all"
             ))),
             several => {
                 let several: Vec<&str> = several.iter().map(|id| short(id)).collect();
-                Err(Failure::False(format!("{start} begins several proposals: {}", several.join(", "))))
+                Err(Failure::Rejected(format!("{start} begins several proposals: {}", several.join(", "))))
             }
         }
     }

@@ -22,5 +22,5 @@ pub(crate) async fn seats_without_vote(client: &Client) -> Vec<String> {
 }
 
 async fn summary(client: &Client) -> Option<Upkeep> {
-    serde_json::from_slice(&client.get(&Query::Summary.path()).await.ok()?.success().ok()?).ok()
+    serde_json::from_slice(&client.get(&Query::Summary.path()).await.ok()?).ok()
 }

@@ -211,13 +211,14 @@ impl Anchor {
     }
 }
 
-/// Returns the message for a log that has fewer entries than a client knows of.
+/// Returns the failure for a log that has fewer entries than a client knows of.
 #[must_use]
-pub fn shorter_log(shown: u64, known: u64) -> String {
-    format!(
+pub fn shorter_log(shown: u64, known: u64) -> Failure {
+    let message = format!(
         "the log is stale: it shows {}, but an earlier checkpoint or receipt proves {known}; try again, or ask another \
          node. If its operator confirms that a restore has lost entries, {}",
         counts::entries(shown),
         Advice::AcceptLoss
-    )
+    );
+    Failure::ShorterLog { shown, known, message }
 }

@@ -50,7 +50,7 @@ impl Witnesses {
             }
         };
         let text = members.logs().iter().map(line).collect::<String>() + &self.lines;
-        Policy::parse(text.as_bytes()).map_err(Failure::unreachable)
+        Policy::parse(text.as_bytes()).map_err(Failure::internal)
     }
 }
 

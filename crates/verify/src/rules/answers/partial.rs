@@ -47,6 +47,6 @@ impl Gaps {
     pub(crate) fn during<T>(&self, reason: &str, work: impl FnOnce() -> T) -> Partial<T> {
         let before = self.0.get();
         let found = work();
-        Partial::new(found, (self.0.get() != before).then(|| Failure::unreachable(reason)))
+        Partial::new(found, (self.0.get() != before).then(|| Failure::incomplete(reason)))
     }
 }

@@ -37,5 +37,5 @@ pub(crate) fn record_in(proven: &LastEntry, checkpoint: &Checkpoint) -> Option<S
 }
 
 pub(crate) fn nonsense(error: impl std::fmt::Display) -> Failure {
-    Failure::Unreachable(format!("the node's answer makes no sense: {error}"))
+    Failure::BadResponse(format!("the node's answer makes no sense: {error}"))
 }

@@ -83,7 +83,7 @@ fn looked_up(mut report: Report, genuine: &VerifiedReceipt, asked: Asked<'_>) ->
     let manifest = report.manifest.take();
     let extended = asked.answers.map_err(Failure::clone).and_then(|answers| {
         let extends = answers.has_in_history(&genuine.verified.endorsement.checkpoint);
-        Ok(extends.map_err(Failure::Unreachable)?.then_some(answers))
+        Ok(extends.map_err(Failure::Incomplete)?.then_some(answers))
     });
     match extended {
         Ok(Some(answers)) => {
@@ -99,7 +99,7 @@ fn looked_up(mut report: Report, genuine: &VerifiedReceipt, asked: Asked<'_>) ->
         }
         Ok(None) => report.fail("history", FORKED.into(), true),
         Err(failure) if asked.way == Way::Replay => {
-            report.fail("registry", failure.to_string(), matches!(failure.plain(), Failure::False(_)));
+            report.fail("registry", failure.to_string(), failure.is_negative());
         }
         Err(failure) => report = report.with_withdrawal(Withdrawal::unknown(failure.message())),
     }

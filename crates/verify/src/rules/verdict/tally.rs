@@ -50,19 +50,19 @@ impl Tally {
         self.refused
     }
 
-    /// Returns [`Failure::False`] if a file is refused. Otherwise it returns [`Failure::Unreachable`] if one can't be
-    /// checked, or if there was none.
+    /// Returns [`Failure::CheckFailed`] if a file is refused. Otherwise it returns [`Failure::Incomplete`] if one can't be
+    /// checked, and [`Failure::NotFound`] if there was none.
     pub fn result(&self) -> Result<(), Failure> {
         let some = |count: usize| match self.files {
             1 => "the file".to_owned(),
             files => format!("{count} of {files} files"),
         };
         match (self.refused - self.unchecked, self.unchecked) {
-            _ if self.files == 0 => Err(Failure::Unreachable("there is no file to check".into())),
+            _ if self.files == 0 => Err(Failure::NotFound("there is no file to check".into())),
             (0, 0) => Ok(()),
-            (0, unchecked) => Err(Failure::Unreachable(format!("{} can't be checked", some(unchecked)))),
-            (bad, 0) => Err(Failure::False(format!("{} failed the check", some(bad)))),
-            (bad, unchecked) => Err(Failure::False(format!(
+            (0, unchecked) => Err(Failure::Incomplete(format!("{} can't be checked", some(unchecked)))),
+            (bad, 0) => Err(Failure::CheckFailed(format!("{} failed the check", some(bad)))),
+            (bad, unchecked) => Err(Failure::CheckFailed(format!(
                 "{} failed the check, and {unchecked} can't be checked",
                 some(bad)
             ))),

@@ -66,16 +66,16 @@ impl Verifier {
     fn check_source(lookup: &Lookup, verdict: &Verdict) -> Result<(), Failure> {
         let Some(pack) = verdict.pack_checkpoint() else { return Ok(()) };
         if pack.origin() == lookup.log.checkpoint.origin() && lookup.size() < pack.size().value() {
-            return Err(Failure::Unreachable(format!(
+            return Err(Failure::Stale(format!(
                 "the log ends with {}, before the pack with {}: bring the copy up to date, or name another source",
                 counts::entries(lookup.size()),
                 pack.size()
             )));
         }
-        if lookup.has_in_history(pack).map_err(Failure::Unreachable)? {
+        if lookup.has_in_history(pack).map_err(Failure::Incomplete)? {
             return Ok(());
         }
-        Err(Failure::False(
+        Err(Failure::Fork(
             "the pack belongs to another history than this log, although both are signed: keep it as evidence of a fork".into(),
         ))
     }

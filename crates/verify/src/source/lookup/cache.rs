@@ -71,14 +71,6 @@ impl Source for Cache {
     }
 
     fn ask(&self, path: &str) -> Result<Vec<u8>, Failure> {
-        self.ask_exactly(path).map_err(|failure| self.report(failure))
-    }
-
-    fn ask_exactly(&self, path: &str) -> Result<Vec<u8>, Failure> {
-        self.answer(path, || self.source.ask_exactly(path).map(Some)).map(Option::unwrap_or_default)
-    }
-
-    fn report(&self, failure: Failure) -> Failure {
-        self.source.report(failure)
+        self.answer(path, || self.source.ask(path).map(Some)).map(Option::unwrap_or_default)
     }
 }

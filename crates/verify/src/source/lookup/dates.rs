@@ -158,7 +158,7 @@ impl Lookup {
         let index = statement.index;
         let own = self.first_covering(&leaf_of(statement), anchor)?;
         let own = own.ok_or_else(|| {
-            Failure::Unreachable(format!("the node gives no valid receipt of entry {index}"))
+            Failure::BadResponse(format!("the node gives no valid receipt of entry {index}"))
         })?;
         statement.date(own.date.clone().and_then(|date| self.witnessed(date, anchor)));
         if own.is_after(theft) {
@@ -227,7 +227,7 @@ impl Lookup {
         // Most entries are the first of their batch.
         let mut probe = index.saturating_sub(1);
         while !open.is_empty() && !self.dates.timeline.proves_later(index, theft) {
-            let leaf = self.log.reader.node(0, probe).map_err(Failure::unreachable)?;
+            let leaf = self.log.reader.node(0, probe).map_err(Failure::incomplete)?;
             match self.first_covering(&leaf, anchor)? {
                 Some(earlier) if earlier.size <= index => open.start = earlier.size.max(probe + 1),
                 _ => open.end = probe,
@@ -275,7 +275,7 @@ impl Lookup {
             None => self.in_receipts(size, anchor)?,
         };
         let found = found.filter(|found| found.size >= size).ok_or_else(|| {
-            Failure::Unreachable(format!("the source gives no checkpoint of size {size}, nor the next one"))
+            Failure::Incomplete(format!("the source gives no checkpoint of size {size}, nor the next one"))
         })?;
         self.dates.by_size.borrow_mut().insert(found.size, found.clone());
         Ok(found)
@@ -303,7 +303,7 @@ impl Lookup {
                 let (endorsement, _) = anchor.endorse(&self.log.note)?;
                 return Ok(self.certified(&endorsement, date_in(&endorsement, anchor)));
             }
-            let leaf = self.log.reader.node(0, index).map_err(Failure::unreachable)?;
+            let leaf = self.log.reader.node(0, index).map_err(Failure::incomplete)?;
             if let Some(found) = self.first_covering(&leaf, anchor)? {
                 return Ok(Some(found));
             }

@@ -120,7 +120,7 @@ pub(super) fn for_opening(tiles: &Tiles, node: &Node, note: &Note, needs: &[Need
     let edge: BTreeSet<_> = tiles_above(size.value(), size).map(Prefetch::of_hashes).collect();
     let fetch = |request: &Prefetch| match request {
         Prefetch::Tile { path, limit } => match tiles.clone().fetch(path, *limit) {
-            Err(failure) if edge.contains(request) => Err(Failure::unreachable(failure.about(path))),
+            Err(failure) if edge.contains(request) => Err(failure.about(path).into_inconclusive()),
             fetched => Ok(fetched.is_ok()),
         },
         // A published log has no proofs, and can still be opened.

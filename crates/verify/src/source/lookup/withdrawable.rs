@@ -17,19 +17,19 @@ pub fn check_withdrawable(
     lookup: &Lookup,
 ) -> Result<(), Failure> {
     if LoggedWithdrawal::of(receipt.index().value(), statement).is_some() {
-        return Err(Failure::False(
+        return Err(Failure::Rejected(
             "a withdrawal is final: attest the file again, with another predicate".into(),
         ));
     }
     if statement.verify_signature().is_err() {
-        return Err(Failure::False(
+        return Err(Failure::CheckFailed(
             "the attestor's signature does not verify: the receipt was altered".into(),
         ));
     }
 
     let origin = lookup.log.checkpoint.origin();
     if checkpoint(receipt.checkpoint()).is_none_or(|checkpoint| checkpoint.origin() != origin) {
-        return Err(Failure::False(format!("the receipt does not belong to this node's log, {origin}")));
+        return Err(Failure::Rejected(format!("the receipt does not belong to this node's log, {origin}")));
     }
 
     let signer = statement.attestor();
@@ -39,10 +39,10 @@ pub fn check_withdrawable(
     match lookup.administers(by.key(), signer.key()) {
         Ok(Some(_)) => Ok(()),
         Ok(None) => {
-            Err(Failure::False(format!("only {signer} or an admin of its federation can withdraw this")))
+            Err(Failure::Rejected(format!("only {signer} or an admin of its federation can withdraw this")))
         }
-        Err(_) => Err(Failure::Unreachable(
-            "the node can't say whether this is an admin's key: ask a member".into(),
-        )),
+        Err(_) => {
+            Err(Failure::Incomplete("the node can't say whether this is an admin's key: ask a member".into()))
+        }
     }
 }

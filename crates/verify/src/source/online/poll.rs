@@ -9,7 +9,7 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use jurat_client::{Client, ClientError, Lapse, Line, Role};
+use jurat_client::{Client, ClientError, Lapse, Line, Request, Role};
 use jurat_council::CouncilHistory;
 use jurat_log::{Checkpoint, Note};
 use tokio::{
@@ -320,7 +320,7 @@ impl Poll<'_> {
             if order.iter().all(|node| rank(*node) == NodeRank::Down)
                 && let Some(Some(Err(error))) = self.offers.get(&0)
             {
-                return Err(Failure::Unreachable(format!(
+                return Err(Failure::unreachable(format!(
                     "{error} (all {} known nodes were tried)",
                     order.len()
                 )));
@@ -371,8 +371,10 @@ impl Poll<'_> {
 
 impl Offer {
     async fn fetch(node: &Client, mut anchor: Option<Anchor>) -> Result<Self, ClientError> {
-        let (history, certified) =
-            tokio::join!(node.get("/api/v1/council"), node.get("/checkpoint?certified"));
+        let (history, certified) = tokio::join!(
+            node.send(Request::get("/api/v1/council")),
+            node.send(Request::get("/checkpoint?certified"))
+        );
         let mut offer = Self {
             history: history.ok().and_then(|answer| CouncilHistory::from_json(&answer.body).ok()),
             note: Note::parse(&certified?.body).ok(),
@@ -382,7 +384,7 @@ impl Offer {
         }
         // Only the other checkpoint has the cosignatures of outside witnesses, and a published copy may have no other.
         if offer.head(anchor.as_ref()).is_none() {
-            offer.note = Note::parse(&node.get("/checkpoint").await?.body).ok().or(offer.note);
+            offer.note = Note::parse(&node.send(Request::get("/checkpoint")).await?.body).ok().or(offer.note);
         }
         Ok(offer)
     }

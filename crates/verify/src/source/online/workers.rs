@@ -42,17 +42,17 @@ impl<T> Pending<T> {
         if let Some((driver, task)) = self.undriven {
             // Blocking on one runtime inside another panics.
             if Handle::try_current().is_ok() {
-                return Err(Failure::unreachable("can't start a thread for requests: raise 'ulimit -u'"));
+                return Err(Failure::Local("can't start a thread for requests: raise 'ulimit -u'".into()));
             }
             driver.block_on(task);
         }
-        self.response.recv().map_err(Failure::unreachable)
+        self.response.recv().map_err(Failure::internal)
     }
 }
 
 impl Workers {
     pub(crate) fn start() -> Result<Self, Failure> {
-        let runtime = local_runtime().map_err(Failure::unreachable)?;
+        let runtime = local_runtime().map_err(Failure::local)?;
         let driver = Arc::new(Driver { handle: runtime.handle().clone(), runtime: Some(runtime) });
         let (stop, stopped) = oneshot::channel();
         let own = driver.clone();

@@ -78,7 +78,7 @@ fn search_at(
     let anchor = view.anchor()?;
     // A node's index also answers while the node serves no checkpoint, and for entries that it hides.
     let mut lookup = match view.open(candidate) {
-        Err(failure) if failure.may_pass() && anchor.is_none() => Err(failure.to_string()),
+        Err(failure) if failure.is_inconclusive() && anchor.is_none() => Err(failure.to_string()),
         lookup => Ok(lookup?),
     };
     let age = match &mut lookup {
@@ -92,7 +92,7 @@ fn search_at(
         (SearchTarget::File(_), _) => None,
         (SearchTarget::Attestor(_), Err(reason)) => Some(reason.clone()),
         (SearchTarget::Attestor(attestor), Ok(lookup)) => match uses.scan(lookup, attestor, query.limit) {
-            Err(failure) if failure.may_pass() => Some(failure.to_string()),
+            Err(failure) if failure.is_inconclusive() => Some(failure.to_string()),
             scanned => scanned.map(|()| None)?,
         },
     };
@@ -185,11 +185,14 @@ fn is_proven_whole(found: &BTreeMap<u64, Hit>, digest: &Digest, node: &Node, loo
 
 fn confirm(found: FoundAttestation, what: &SearchTarget, lookup: &Lookup) -> Result<Listing, Failure> {
     let attestation = match lookup.attestation(found.index) {
-        Err(failure) if failure.may_pass() => return Listing::unconfirmed(found, failure.message()),
+        Err(failure) if failure.is_inconclusive() => return Listing::unconfirmed(found, failure.message()),
         attestation => attestation?,
     };
     if !what.matches(&attestation) {
-        return Err(Failure::False(format!("the node lists entry {}, which does not match", found.index)));
+        return Err(Failure::CheckFailed(format!(
+            "the node lists entry {}, which does not match",
+            found.index
+        )));
     }
     Ok(Listing::looked_up(found.index, &attestation, Some(found.batch_time), lookup))
 }
@@ -204,7 +207,7 @@ fn unserved(listed: &RedactedEntry, what: &SearchTarget, lookup: Option<&Lookup>
         )));
     };
 
-    let mismatch = || Failure::False(format!("the node lists entry {index}, which does not match"));
+    let mismatch = || Failure::CheckFailed(format!("the node lists entry {index}, which does not match"));
     match lookup.redaction(index)? {
         Some(redaction) if what.matches_redacted(&redaction) => Ok(Found::Missing(Missing::of(&redaction))),
         Some(_) => Err(mismatch()),
@@ -269,7 +272,7 @@ impl Uses {
             }
         }
         match self.left_out(&found, query.limit).filter(|_| times.is_empty()) {
-            Some(index) => Err(Failure::False(format!(
+            Some(index) => Err(Failure::CheckFailed(format!(
                 "the node leaves out entry {index}, which this key signed: {}",
                 Advice::ReadFiles
             ))),

@@ -123,7 +123,7 @@ impl Listing {
 
     /// Describes a node's result whose entry can't be read, for the given reason.
     pub(super) fn unconfirmed(found: FoundAttestation, reason: &str) -> Result<Self, Failure> {
-        let attestor: Vkey = found.attestor.parse().map_err(Failure::unreachable)?;
+        let attestor: Vkey = found.attestor.parse().map_err(Failure::bad_response)?;
         Ok(Self {
             index: found.index,
             leaf_hash: found.leaf_hash,

@@ -127,5 +127,5 @@ fn fetch_from(
 }
 
 fn unproven(reason: impl std::fmt::Display) -> Failure {
-    Failure::Unreachable(format!("the node's proof does not hold: {reason}"))
+    Failure::BadResponse(format!("the node's proof does not hold: {reason}"))
 }

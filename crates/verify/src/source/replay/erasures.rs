@@ -8,8 +8,8 @@ use crate::{Failure, rules::answers::withheld_warning, source::tiles::OpenedLog}
 
 /// Reports a log that does not add up. After a withheld entry, that proves nothing against the council.
 pub(super) fn mismatch(withheld: Option<&Redaction>, message: String) -> Failure {
-    withheld.map_or(Failure::False(message), |withheld| {
-        Failure::Unreachable(format!("the registry can't be rebuilt; {}", withheld_warning(withheld)))
+    withheld.map_or(Failure::CheckFailed(message), |withheld| {
+        Failure::Incomplete(format!("the registry can't be rebuilt; {}", withheld_warning(withheld)))
     })
 }
 

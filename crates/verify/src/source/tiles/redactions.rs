@@ -19,7 +19,7 @@ impl OpenedLog {
             items.iter().filter_map(|item| self.redaction(item)).find(|item| item.decision().is_none());
         match withheld.map(|withheld| withheld.tombstone.index) {
             Some(index) => {
-                Err(Failure::unreachable(format!("entry {index} is withheld; use another copy of the log")))
+                Err(Failure::Incomplete(format!("entry {index} is withheld; use another copy of the log")))
             }
             None => Ok(items),
         }

@@ -97,17 +97,19 @@ impl Cursor {
             None => message,
         };
         if self.network.is_some() && network.is_some() && self.network != network {
-            return Err(Failure::False(with_evidence(
+            return Err(Failure::Fork(with_evidence(
                 "the log belongs to another network than before".into(),
             )));
         }
         let known = self.checkpoint.as_deref().and_then(checkpoint);
         let seen = known.as_ref().map_or(self.next, |known| known.size().value());
         if lookup.size() < seen {
-            return Err(Failure::Unreachable(format!(
+            let shown = lookup.size();
+            let message = format!(
                 "the checkpoint is stale: it has {}, and {seen} were seen already",
-                counts::entries(lookup.size())
-            )));
+                counts::entries(shown)
+            );
+            return Err(Failure::ShorterLog { shown, known: seen, message });
         }
         if let Some(known) = &known {
             lookup.log.confirm(known).map_err(|failure| failure.map(with_evidence))?;
@@ -129,9 +131,10 @@ impl Cursor {
             revocation: self.revocation.clone(),
             keys: Some(self.keys.keys.iter().map(ToString::to_string).collect()),
         };
-        let json = serde_json::to_vec(&saved).map_err(Failure::unreachable)?;
-        files::replace(file, &json, files::Access::default())
-            .map_err(|error| Failure::Unreachable(format!("can't write {}: {error}", names::shown(file))))?;
+        let json = serde_json::to_vec(&saved).map_err(Failure::internal)?;
+        files::replace(file, &json, files::Access::default()).map_err(|error| {
+            Failure::io(file, &error, format!("can't write {}: {error}", names::shown(file)))
+        })?;
         self.is_saved = true;
         Ok(())
     }

@@ -91,6 +91,8 @@ impl<'a> Alerts<'a> {
             [] => fs::remove_file(file),
             lines => files::replace(file, (lines.join("\n") + "\n").as_bytes(), files::Access::default()),
         };
-        saved.map_err(|error| Failure::Unreachable(format!("can't write {}: {error}", names::shown(file))))
+        saved.map_err(|error| {
+            Failure::io(file, &error, format!("can't write {}: {error}", names::shown(file)))
+        })
     }
 }

@@ -47,7 +47,9 @@ impl Trust<'_> {
             let offered = offered()?;
             choices.retain(|choice| choice.anchor.is_of_same_log(&offered));
             if choices.is_empty() {
-                return Err(Failure::False("the source has none of your pinned logs: give --council".into()));
+                return Err(Failure::Rejected(
+                    "the source has none of your pinned logs: give --council".into(),
+                ));
             }
         }
 

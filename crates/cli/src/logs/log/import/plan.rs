@@ -292,7 +292,7 @@ impl News {
         let tombstone = &redaction.tombstone;
         // Only the source says what a withheld entry was about.
         if redaction.decision().is_none() {
-            return Err(Failure::Unreachable(format!(
+            return Err(Failure::Incomplete(format!(
                 "{redaction}; it may be a withdrawal, a finding or a revocation, so nothing was imported. Name a source \
                  that serves the entry, or have the council erase it"
             )));

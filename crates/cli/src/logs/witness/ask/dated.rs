@@ -104,7 +104,7 @@ impl<'a, 'w> Dating<'a, 'w> {
         }
         let reason = "too few witnesses have dated the log's latest checkpoint. Ask again; on a busy log, give --log a \
                       node that has this policy as its http.checkpoint_policy";
-        self.log.as_ref().ok_or_else(|| Failure::Unreachable(reason.into()))
+        self.log.as_ref().ok_or_else(|| Failure::Incomplete(reason.into()))
     }
 
     fn ask_for_latest(&mut self, context: &Context) -> Result<Option<OpenedLog>, Failure> {
@@ -123,7 +123,7 @@ impl<'a, 'w> Dating<'a, 'w> {
 }
 
 fn note_of(receipt: &Receipt) -> Result<Note, Failure> {
-    Note::parse(receipt.checkpoint().as_bytes()).map_err(|error| Failure::False(error.to_string()))
+    Note::parse(receipt.checkpoint().as_bytes()).map_err(|error| Failure::Malformed(error.to_string()))
 }
 
 /// Returns `NAME.ID.jurat` for the receipts `NAME.jurat` and `NAME.OTHER.jurat`, so that `verify` finds it beside `NAME`.

@@ -31,7 +31,7 @@ impl Successor<'_> {
     pub(super) fn move_federation(&self, remaining: &mut Vec<Trouble>) -> Result<(), Failure> {
         let Some(node) = &self.node else {
             let reason = "only a running node can move the federation: give --council a member's URL";
-            return Err(Failure::Unreachable(reason.into()));
+            return Err(Failure::Local(reason.into()));
         };
         let registry = OpenRegistry::Node(node.clone());
         let holder = |key: &VerifyingKey| -> Result<_, Failure> {
@@ -67,7 +67,7 @@ impl Successor<'_> {
             self.given.keys.iter().zip(&given).find(|(_, key)| !is_admin(&federation, &key.verifying_key()))
         {
             remaining.extend(present_holder.is_none().then(|| Succession::unmoved(&id)));
-            return Err(Failure::False(format!("{} is not an admin key of {id}", names::shown(path))));
+            return Err(Failure::Rejected(format!("{} is not an admin key of {id}", names::shown(path))));
         }
 
         if present_holder.is_none() {
@@ -131,17 +131,17 @@ impl Successor<'_> {
         let operation = Operation { federation: id.clone(), sequence, act };
         let network = self.history.genesis().network();
         let message = operation.message(network);
-        let mut signed = SignedOperation::new(operation).map_err(Failure::unreachable)?;
+        let mut signed = SignedOperation::new(operation).map_err(Failure::internal)?;
         for key in signers {
             let signature = key.sign_for(network, &message)?;
             signed
                 .add(OperationSignature { key: key.verifying_key(), signature })
-                .map_err(Failure::unreachable)?;
+                .map_err(Failure::internal)?;
         }
 
         let request =
             node.post("/api/v1/operations?wait=receipt", "application/octet-stream", signed.encode());
-        crate::runtime()?.block_on(request)?.success()?;
+        crate::runtime()?.block_on(request)?;
         Ok(())
     }
 }

@@ -26,7 +26,7 @@ const OWN: [&str; 5] = ["name", "needs_data", "http.listen", "peer.listen", "pee
 pub(super) fn read_former(from: &Path, former: &Seat, history: &CouncilHistory) -> Result<NodeDir, Failure> {
     let node = NodeDir::in_force(from)?;
     let config = &node.config;
-    let genesis = config.read_genesis().map_err(Failure::unreachable)?;
+    let genesis = config.read_genesis().map_err(Failure::local)?;
     if config.name != former.member.name || genesis != *history.genesis() {
         return Err(Failure::Usage(format!(
             "{} is neither the directory nor a backup of this council's {}",
@@ -126,10 +126,7 @@ impl Successor<'_> {
         NodeDir::as_last_run(self.dir).or_else(|failure| {
             let error = failure.message();
             own.write(self.dir)?;
-            Err(Failure::Unreachable(format!(
-                "can't carry over the settings of {}: {error}",
-                names::shown(from)
-            )))
+            Err(Failure::Local(format!("can't carry over the settings of {}: {error}", names::shown(from))))
         })
     }
 
@@ -137,15 +134,15 @@ impl Successor<'_> {
     /// number of logs.
     fn adopt_witness_records(&self, config: &Config) -> Result<usize, Failure> {
         let own = Member::of_seed(config.name.clone(), self.history.genesis().origin(), self.seed);
-        let own = own.map_err(Failure::unreachable)?.cosign;
+        let own = own.map_err(Failure::internal)?.cosign;
         let dir = WitnessDir::new(Arc::new(StdFs), &config.witness);
-        let origins = dir.origins().map_err(Failure::unreachable)?;
+        let origins = dir.origins().map_err(Failure::local)?;
         for origin in &origins {
             let record = dir.record(origin);
-            let Some(bytes) = record.read().map_err(Failure::unreachable)? else { continue };
+            let Some(bytes) = record.read().map_err(Failure::local)? else { continue };
             let note = Note::parse(&bytes).ok();
             if let Some(adopted) = note.as_ref().and_then(|note| self.cosign_again(note, &own)) {
-                record.replace(adopted.to_string().as_bytes()).map_err(Failure::unreachable)?;
+                record.replace(adopted.to_string().as_bytes()).map_err(Failure::local)?;
             } else if note.is_none_or(|note| note.verify([&own]).is_err()) {
                 self.output.complain(&format!(
                     "warning: the record of {origin} is not the old node's, so the witness refuses that log"
