@@ -72,9 +72,8 @@ impl Attester {
         let (sender, events) = mpsc::channel();
         let on_event = |event| drop(sender.send(event));
         let files = Files::new([path.as_ref()]);
-        let result =
-            Batch::of_files_trusting(&self.signer, &files, claim, &Trust::new(&self.council), &on_event)
-                .and_then(|batch| batch.submit(&self.council));
+        let result = Batch::of_files(&self.signer, &files, claim, &Trust::new(&self.council), &on_event)
+            .and_then(|batch| batch.submit(&self.council));
 
         let mut saved = None;
         let mut warnings = Vec::new();

@@ -108,40 +108,19 @@ impl Prepared {
 }
 
 impl<'a> Batch<'a> {
-    /// Selects the files, and writes their manifests if the claim has any. Nothing is sent yet.
+    /// Selects the files, and writes their manifests if the claim has any. Nothing is logged yet.
     ///
-    /// Without a council, it can't tell whether somebody else's later manifest accepts a change. If others attest these
-    /// files too, use [`of_files_trusting`](Self::of_files_trusting).
+    /// A file doesn't count as [changed](Warning::Changed) if a colleague, or a signer in `trust`, has attested its present
+    /// content. That may take requests. `Trust::new(&council)` names no further signers.
     pub fn of_files(
-        signer: &'a Signer,
-        files: &Files,
-        claim: &Claim,
-        on_event: &'a (dyn Fn(Event) + Sync),
-    ) -> Result<Self, Failure> {
-        Self::new(signer, files, claim, None, on_event)
-    }
-
-    /// Like [`of_files`](Self::of_files), but a file doesn't count as [changed](Warning::Changed) if a colleague or a trusted
-    /// signer has attested its present content. That may take requests, which log nothing.
-    pub fn of_files_trusting(
         signer: &'a Signer,
         files: &Files,
         claim: &Claim,
         trust: &Trust,
         on_event: &'a (dyn Fn(Event) + Sync),
     ) -> Result<Self, Failure> {
-        Self::new(signer, files, claim, Some(trust), on_event)
-    }
-
-    fn new(
-        signer: &'a Signer,
-        files: &Files,
-        claim: &Claim,
-        trust: Option<&Trust>,
-        on_event: &'a (dyn Fn(Event) + Sync),
-    ) -> Result<Self, Failure> {
         let mut reporter = Reporter::new(on_event);
-        let rounds = Rounds::of_files(signer, files, claim, Purpose::Receipts, trust, &mut reporter)?;
+        let rounds = Rounds::of_files(signer, files, claim, Purpose::Receipts, Some(trust), &mut reporter)?;
         Ok(Self { rounds, reporter, signer: Some(signer), pause: Pause::default() })
     }
 

@@ -8,7 +8,7 @@ use std::{
     time::Duration,
 };
 
-use jurat_attest::{Attester, Batch, Claim, Council, Digest, Event, Files, Signer, Warning};
+use jurat_attest::{Attester, Batch, Claim, Council, Digest, Event, Files, Signer, Trust, Warning};
 use jurat_tests::{Attestor, Http, until_true};
 use jurat_verify::{Location, Outcome, PinnedLog, Selection, Survey, Verifier};
 
@@ -270,7 +270,10 @@ fn a_long_batch_and_a_kept_attester_see_later_withdrawals() {
         }
         is_skipped.fetch_or(file.ends_with("kept"), Ordering::Relaxed);
     };
-    Batch::of_files(&signer, &files, &Claim::plain(), &on_event).unwrap().submit(&council).unwrap();
+    Batch::of_files(&signer, &files, &Claim::plain(), &Trust::new(&council), &on_event)
+        .unwrap()
+        .submit(&council)
+        .unwrap();
     assert!(is_skipped.into_inner());
 }
 

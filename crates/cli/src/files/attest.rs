@@ -345,7 +345,7 @@ fn submit(
         let warning = open_enrolment(arguments, signer, council);
         awaits_enrolment = warning.is_some();
         output.complain_of(warning);
-        Batch::of_files_trusting(signer, &arguments.files()?, &arguments.claim(output)?, trust, &on_event)?
+        Batch::of_files(signer, &arguments.files()?, &arguments.claim(output)?, trust, &on_event)?
     };
 
     let predicate = arguments.predicate.as_deref().filter(|_| !arguments.writes_manifests());
