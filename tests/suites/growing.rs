@@ -22,13 +22,9 @@ fn the_guide_leads_from_one_node_to_a_council_without_its_founder() {
     guide.follow("The partners ask to join");
     guide.follow("Cancelling an invitation");
     let invited = guide.follow("Invite them");
-    for words in [
-        "upgrade first",
-        "need the new log keys",
-        "has taken over",
-        "have the dates",
-        "federation register fed:archive",
-    ] {
+    for words in
+        ["need the new log keys", "has taken over", "have the dates", "federation register fed:archive"]
+    {
         assert!(invited.contains(words), "{words}: {invited}");
     }
 

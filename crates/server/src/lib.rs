@@ -86,7 +86,7 @@ pub use pages::policies_of;
 pub use pages::{PageSettings, PinnedAttestor, PinnedFederation, PinnedKey};
 pub use problems::{
     Position, RETRACTION, Safeguards, Upkeep, backup_command, complete_problem, completed, free_federation,
-    problem_of_copy_disk, problem_of_disk, problems_of_older_node, problems_of_registry, registration_of,
+    problem_of_copy_disk, problem_of_disk, problems_of_registry, registration_of,
 };
 pub use publisher::{
     BETTER_STORES, BucketReader, BucketTrial, CopyReport, WITHHOLDING_CHECK, WITHOUT_CONDITIONS, audit_copy,

@@ -23,7 +23,6 @@ use tracing::{info, warn};
 pub use self::{
     commands::{complete_problem, completed},
     of_registry::{Upkeep, free_federation, problems_of_registry, registration_of},
-    of_status::problems_of_older_node,
     safeguards::{Position, RETRACTION, Safeguards, backup_command},
 };
 pub(crate) use self::{

@@ -1,11 +1,7 @@
 //! The only messages whose words decide anything, since the released protocols have no field for their meaning. Nodes of
 //! every release send these words, so they never change.
 
-use crate::{
-    OwnerAnswer,
-    bulletins::TEMPORARY_REFUSALS,
-    problems::{Alarm, AlarmKind},
-};
+use crate::{OwnerAnswer, bulletins::TEMPORARY_REFUSALS};
 
 /// The start of the refusal of an owner's request that the node doesn't know.
 pub(crate) const NOT_A_REQUEST: &str = "not a request";
@@ -35,18 +31,4 @@ pub(crate) fn is_temporary(reason: &str) -> bool {
 /// Returns true if a member has refused a guest because it is not enrolled yet.
 pub(crate) fn is_unvouched(reason: &str) -> bool {
     reason.contains(UNVOUCHED)
-}
-
-/// Returns the alarm of a node that is too old to list its problems.
-pub(crate) fn older_alarm(text: &str) -> Alarm {
-    let kind = if text.contains("http.checkpoint_policy") {
-        AlarmKind::Witnesses
-    } else if is_unvouched(text) {
-        AlarmKind::Unvouched
-    } else if text.contains("journal") {
-        AlarmKind::Rejoining
-    } else {
-        AlarmKind::Other
-    };
-    kind.of(text.into())
 }

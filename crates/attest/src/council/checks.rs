@@ -54,7 +54,7 @@ fn solo_size(anchor: &Anchor) -> Option<u64> {
 }
 
 async fn checked_size(client: &Client, node: &Candidate, anchor: &Anchor) -> Result<u64, Failure> {
-    // Nodes of earlier versions have no checkpoint while their log is empty.
+    // A source without a checkpoint has certified nothing yet.
     let Some(certified) = fetch_checkpoint(client, CERTIFIED).await? else { return Ok(0) };
     if let Err(refusal) = check_checkpoint(client, anchor, &certified).await {
         // The policy may demand outside witnesses, whose cosignatures only the other checkpoint has.

@@ -136,7 +136,7 @@ enum Algorithm {
 #[group(required = true, multiple = false)]
 struct DifficultyArguments {
     /// Linear difficulty: the expected number of attempts, 0 to 2^256
-    #[arg(long, value_name = "N", alias = "check")]
+    #[arg(long, value_name = "N")]
     difficulty: Option<LinearDifficulty>,
     /// Leading zero bits, 0 to 256
     #[arg(long, value_name = "BITS")]

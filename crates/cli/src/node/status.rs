@@ -10,7 +10,7 @@ use jurat_api::{
     NodeStatus, Trouble, Urgency, counts,
     status_json::{FollowingStatus, MemberStatus, ProtocolStatus, PublishingStatus, Status},
 };
-use jurat_server::{complete_problem, problems_of_older_node};
+use jurat_server::complete_problem;
 use jurat_text::{Message, printable};
 
 use crate::{
@@ -56,7 +56,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
                 }
                 describe_problem(&problem)
             };
-            let problems: String = problems(&client, &status).await.into_iter().map(with_commands).collect();
+            let problems: String = problems(&status).into_iter().map(with_commands).collect();
             let writers = writers(&client, &status).await;
             let writers = writers.map_or_else(String::new, |writers| format!("\n  writers    {writers}"));
             output.result(&status, || describe(&status) + &writers + &problems);
@@ -90,16 +90,12 @@ pub(crate) async fn fetch_whole(client: &Client) -> Result<NodeStatus, Failure> 
         .map_err(|error| Failure::BadResponse(format!("the node's status makes no sense: {error}")))
 }
 
-/// Returns a node's list of problems. For an earlier program, it is derived from the node's other answers.
-pub(crate) async fn problems(client: &Client, whole: &NodeStatus) -> Vec<Trouble> {
-    if let Some(problems) = &whole.problems {
-        for problem in problems {
-            Message::adopt(&problem.advice);
-        }
-        return problems.clone();
+/// Returns a node's list of problems.
+pub(crate) fn problems(whole: &NodeStatus) -> Vec<Trouble> {
+    let problems = whole.problems.clone().unwrap_or_default();
+    for problem in &problems {
+        Message::adopt(&problem.advice);
     }
-    let mut problems = problems_of_older_node(&whole.status, &whole.recovery);
-    problems.extend(crate::shared::registry::upkeep(client).await);
     problems
 }
 

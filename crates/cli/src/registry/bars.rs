@@ -3,7 +3,7 @@
 use jurat_api::{BarShown, WithBars};
 use jurat_client::registry_json::{Query, ReciprocityReport, RiskAnswer, Summary};
 use jurat_text::Command;
-use jurat_trust::{Act, FederationId, Motion, Operation, Parameter, ProposalId, RulesVersion};
+use jurat_trust::{Act, FederationId, Motion, Operation, ProposalId, RulesVersion};
 
 use crate::shared::registry::OpenRegistry;
 
@@ -55,14 +55,7 @@ pub(crate) fn against(operation: &Operation, registry: &OpenRegistry) -> Option<
     }
 
     let report = registry.ask::<WithBars<ReciprocityReport>>(&Query::Reciprocity(federation.clone())).ok()?;
-    let Some(mut bars) = report.answer.bars else {
-        // An older node doesn't tell the end.
-        let ReciprocityReport { partners: figures, window_days, .. } = report.answer.figures;
-        let flagged = figures.iter().find(|of| of.proposals_flagged && partners.contains(&&of.partner))?;
-        let refuses = summary(registry)?.policy.get(Parameter::REFUSE.name()) != Some(&0);
-        let period = format!("for up to {window_days} days");
-        return refuses.then(|| refused((federation, &flagged.partner), &period, registry));
-    };
+    let mut bars = report.answer.bars?;
     bars.retain(|bar| bar.from.is_none() && partners.contains(&&bar.pair.1));
     describe(&bars, registry).pop()
 }

@@ -135,7 +135,7 @@ pub(crate) fn watch(
             changed()?;
             is_away = false;
 
-            let lines: Vec<_> = health(dir)?.iter().flat_map(warnings).collect();
+            let lines = warnings(&health(dir)?);
             output.complain_of(lines.iter().filter(|line| !warned.contains(*line)).cloned());
             warned = lines;
             Ok(())

@@ -123,7 +123,7 @@ pub(crate) fn describe_rejoin(name: &str, is_disaster: bool) -> String {
         if is_disaster { "it has heard from every survivor" } else { "the council has its new voting key" };
     format!(
         "{name} rejoins when you start it: it copies the log, and signs nothing until {condition}\n  \
-         policies stay valid; programs up to release 2 can't read the council's history after that: docs/upgrading.md"
+         policies stay valid"
     )
 }
 

@@ -1,4 +1,4 @@
-//! The problems that follow from a node's status. Commands derive them too, for a node that reports no list.
+//! The problems that follow from a node's status.
 
 use jurat_api::{
     RecoveryStatus, RehearsalShown, RejoinShown, Trouble,
@@ -12,7 +12,6 @@ use jurat_text::Command;
 use jurat_trust::MILLIS_PER_DAY;
 
 use super::error_of;
-use crate::wording::older_alarm;
 
 /// Time for which another member's rejoin needs a person, in milliseconds. It outlasts a weekend.
 const REJOIN_IS_NEWS: u64 = 3 * MILLIS_PER_DAY;
@@ -69,13 +68,6 @@ impl Alarm {
 
 fn with_doctor(advice: &str) -> String {
     format!("{advice}:{}", Command::new("jurat doctor DIR").line())
-}
-
-/// Returns the problems of a node that is too old to list them.
-#[must_use]
-pub fn problems_of_older_node(status: &Status, recovery: &RecoveryStatus) -> Vec<Trouble> {
-    let alarms: Vec<_> = status.alarms.iter().map(|text| older_alarm(text)).collect();
-    problems_of_status(status, recovery, &alarms)
 }
 
 /// Returns the problems in a status and its alarms, the likely causes first.

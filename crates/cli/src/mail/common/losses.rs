@@ -35,7 +35,7 @@ impl Losses {
     /// Shows the losses that are new to this run.
     pub(crate) fn show(&mut self, dir: &Path, with_seen: bool, output: Output) -> Result<(), Failure> {
         let mut shown = Vec::new();
-        for loss in health(dir)?.unwrap_or_default().losses {
+        for loss in health(dir)?.losses {
             let is_seen = match self.view {
                 View::Inbox => loss.seen,
                 View::Gates if loss.until.is_some() => loss.seen_in_gates,

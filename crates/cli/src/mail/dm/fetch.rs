@@ -209,7 +209,7 @@ struct Download<'a> {
     line: Line,
     sealed: Result<Bytes, Failure>,
     history: Option<CouncilHistory>,
-    /// Empty if the node is of an earlier release.
+    /// Empty if a proxy doesn't pass the list on.
     departures: Bytes,
 }
 

@@ -3,15 +3,13 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use jurat_server::{
-    OwnerAnswer, OwnerRequest, ReaderAnswer, ReaderRequest, SentJson, SentReport, marked_name,
-};
+use jurat_server::{ReaderAnswer, ReaderRequest, SentJson, SentReport, marked_name};
 
 use crate::{
     Failure,
     shared::{
         output::Output,
-        owner::{Unserved, ask, ask_reader, other_answer},
+        owner::{ask_reader, other_answer},
     },
 };
 
@@ -34,17 +32,9 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 }
 
 fn reports(dir: &Path) -> Result<Vec<SentReport>, Failure> {
-    match ask_reader(dir, &ReaderRequest::Sent) {
-        Ok(ReaderAnswer::Sent(reports)) => Ok(reports),
-        Ok(_) => Err(other_answer()),
-        Err(Unserved::UnknownRequest(failure)) => {
-            let OwnerAnswer::SentMessages(sent) = ask(dir, &OwnerRequest::Sent)? else { return Err(failure) };
-            Ok(sent
-                .into_iter()
-                .map(|sent| SentReport { sent, reason: None, unsent: false, stolen_key_of: None })
-                .collect())
-        }
-        Err(unserved) => Err(unserved.into()),
+    match ask_reader(dir, &ReaderRequest::Sent)? {
+        ReaderAnswer::Sent(reports) => Ok(reports),
+        _ => Err(other_answer()),
     }
 }
 

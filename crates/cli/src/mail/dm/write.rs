@@ -314,8 +314,7 @@ impl Arguments {
     }
 }
 
-/// Checks a message's size and adapts it to the node. An earlier version accepts a single letter without a
-/// file's name.
+/// Refuses a message that is too large for the node.
 fn acceptable<'a>(terms: &MessageTermsJson, message: Outgoing<'a>) -> Result<Outgoing<'a>, Failure> {
     let most = terms.max_message.unwrap_or(terms.max_content);
     let length = message.content.len();
@@ -324,5 +323,5 @@ fn acceptable<'a>(terms: &MessageTermsJson, message: Outgoing<'a>) -> Result<Out
             "the node takes messages of at most {most} bytes, this one has {length}; nothing was sent"
         )));
     }
-    Ok(if terms.max_message.is_some() { message } else { Outgoing { file: None, ..message } })
+    Ok(message)
 }

@@ -13,7 +13,7 @@ const ID_DIGITS: usize = 16;
 
 /// Prints the warnings about one gate, or all, that are not among the `known` ones. Any trouble with the node is reported elsewhere.
 pub(super) fn warn(dir: &Path, gate: Option<&str>, known: &mut BTreeSet<String>, output: Output) {
-    let readers = health(dir).ok().flatten().unwrap_or_default().troubled_readers;
+    let readers = health(dir).unwrap_or_default().troubled_readers;
     let is_asked_for = |reader: &&TroubledReader| {
         gate.is_none_or(|gate| reader.name == gate || reader.gate.starts_with(gate))
     };

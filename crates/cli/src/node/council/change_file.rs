@@ -201,27 +201,6 @@ pub(super) fn warn_of_lost_seat(change: &CouncilChange, history: &CouncilHistory
     output.complain(&crate::shared::seats::lost_seat_warning(&federation, id));
 }
 
-/// Warns of a step that an earlier release refuses, along with the whole history.
-pub(super) fn warn_of_older_readers(change: &CouncilChange, history: &CouncilHistory, output: Output) {
-    if change.invited_at().is_some() {
-        return invitation::warn_of_consequences(change, history, output);
-    }
-    let joins = change.change().joins().is_some();
-    let (step, release) = if change.kept_name(history).is_some() {
-        ("a member keeps its name with new keys", 2)
-    } else if joins && change.change().leaves().is_some() {
-        ("a member is replaced", 1)
-    } else if joins && change.proposal().is_some() {
-        ("a member joins by a proposal", 1)
-    } else {
-        return;
-    };
-    output.complain(&format!(
-        "warning: programs up to release {release} can't read a history in which {step}: have readers and mirrors upgrade first; \
-         docs/upgrading.md lists the releases"
-    ));
-}
-
 fn keys(newcomer: &Newcomer, history: &CouncilHistory) -> String {
     let Ok(member) = newcomer.member(history.genesis().origin()) else { return String::new() };
     [("link", &member.link), ("vote", &member.vote), ("log", &member.log), ("cosign", &member.cosign)]

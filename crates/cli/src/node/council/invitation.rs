@@ -109,12 +109,11 @@ fn newcomer_in(path: &Path, history: &CouncilHistory) -> Result<Newcomer, Failur
     Ok(newcomer.clone())
 }
 
-/// Says who has to act before a solo log grows.
-pub(super) fn warn_of_consequences(change: &CouncilChange, history: &CouncilHistory, output: Output) {
-    output.complain(
-        "warning: programs and pages up to version 0.1.1 can't read a history in which a solo log grows, and go on \
-         trusting its founder alone: have readers, writers, followers, mirrors and guests upgrade first",
-    );
+/// Says what outside witnesses have to do, if a change lets a solo log grow.
+pub(super) fn warn_of_witnesses(change: &CouncilChange, history: &CouncilHistory, output: Output) {
+    if change.invited_at().is_none() {
+        return;
+    }
     let members = change.newcomers().filter_map(|newcomer| newcomer.member(history.genesis().origin()).ok());
     output.complain("warning: outside witnesses of this log need the new log keys beside the present one:");
     for member in members {

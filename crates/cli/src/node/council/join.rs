@@ -218,7 +218,7 @@ pub(super) fn request(
     }
     files::write_whole(&NodeDir::as_written(dir)?.config.council, history.to_json().as_bytes())?;
     change_file::write_request(&path, &history, &change, output)?;
-    change_file::warn_of_older_readers(&change, &history, output);
+    invitation::warn_of_witnesses(&change, &history, output);
     change_file::warn_of_lost_seat(&change, &history, output);
     let progress =
         succession.map(|(given, former)| take_over(arguments, given, &seed, former, &history, output));

@@ -98,7 +98,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     };
     change.check_request(&history).map_err(|refusal| Failure::Rejected(refusal.to_string()))?;
     output.say(&change_file::describe(&change, &history));
-    change_file::warn_of_older_readers(&change, &history, output);
+    invitation::warn_of_witnesses(&change, &history, output);
     change_file::warn_of_lost_seat(&change, &history, output);
     change.sign(id, &vote, genesis.network());
     if further.is_empty() {

@@ -137,7 +137,7 @@ async fn review(
         )));
     }
 
-    change_file::warn_of_older_readers(change, history, output);
+    invitation::warn_of_witnesses(change, history, output);
     // A solo log waits for its newcomers, however long they take.
     if let Some(newcomer) = change.change().joins().filter(|_| history.council().size() > 1)
         && role_at(newcomer.http.as_str()).await.as_deref() != Some("newcomer")

@@ -100,7 +100,7 @@ fn ask_node(config: &Config) -> Result<Option<Running>, Failure> {
     let client = Client::new(&format!("http://{}", config.http.listen), PATIENCE)?;
     crate::runtime()?.block_on(async {
         let Ok(whole) = status::fetch_whole(&client).await else { return Ok(None) };
-        let problems = status::problems(&client, &whole).await;
+        let problems = status::problems(&whole);
         let history = fetch_history(&client).await.ok();
         let writers = status::writers(&client, &whole).await;
         let is_stuck = whole.recovery.lacks_confirmation;

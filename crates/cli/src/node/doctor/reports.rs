@@ -42,7 +42,7 @@ pub(super) fn of_status(status: &Status, problems: &[Trouble]) -> Vec<Finding> {
 /// Returns the state of a running node's mail, without the alarms that are among the `earlier` findings.
 pub(super) fn mail(dir: &Path, earlier: &[Finding]) -> Vec<Finding> {
     let health = match owner::health(dir) {
-        Ok(Some(health)) => health,
+        Ok(health) => health,
         Err(owner::Unserved::Unavailable(reason)) => {
             return vec![Finding::warning("mail", reason, "the node's log has the details")];
         }

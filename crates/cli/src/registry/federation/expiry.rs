@@ -13,7 +13,7 @@ use crate::{
         keys::key_names::hex,
         operation_arguments::{self, now},
         output::Output,
-        registry::{OpenRegistry, if_offered},
+        registry::OpenRegistry,
     },
 };
 
@@ -65,5 +65,5 @@ pub(super) fn set(
 
 fn is_replaced(context: &Context, key: &VerifyingKey, arguments: &AskArguments) -> Result<bool, Failure> {
     let Some(client) = arguments.client(context)? else { return Ok(false) };
-    Ok(if_offered(OpenRegistry::Node(client).key(key))?.is_some_and(|shown| shown.successor.is_some()))
+    Ok(OpenRegistry::Node(client).key(key)?.answer.successor.is_some())
 }

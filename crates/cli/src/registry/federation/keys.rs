@@ -1,14 +1,9 @@
 //! `jurat federation add-keys`, `rotate-key`, `retire-key` and `revoke-key`
 
 use clap::Args;
-use jurat_client::{
-    registry_json::{FederationShown, Query},
-    time::parse_rfc3339,
-};
+use jurat_client::time::parse_rfc3339;
 use jurat_crypto::VerifyingKey;
-use jurat_trust::{
-    Act, FederationId, KeyBytes, KeyGroup, OrderedTime, RegistryRules, RevocationTerms, Rotation, TeamId,
-};
+use jurat_trust::{Act, KeyGroup, OrderedTime, RegistryRules, RevocationTerms, Rotation, TeamId};
 use jurat_verify::source::KeyLoss;
 
 use crate::{
@@ -22,7 +17,7 @@ use crate::{
         keys::key_names::KeyNames,
         operation_arguments::{By, GraceArguments, past_time, public_key, team_id},
         output::Output,
-        registry::{OpenRegistry, if_offered},
+        registry::OpenRegistry,
     },
 };
 
@@ -200,7 +195,7 @@ impl EndArguments {
     fn look_up(&self, context: &Context) -> Result<(VerifyingKey, Retirement), Failure> {
         let (client, federation) = (self.ask.client(context)?, &self.by.federation);
         let key = self.revoked.find(client.clone(), federation)?;
-        let retirement = client.map(|client| Retirement::of(&OpenRegistry::Node(client), federation, &key));
+        let retirement = client.map(|client| Retirement::of(&OpenRegistry::Node(client), &key));
         Ok((key, retirement.transpose()?.unwrap_or_default()))
     }
 
@@ -230,22 +225,11 @@ struct Retirement {
 }
 
 impl Retirement {
-    fn of(node: &OpenRegistry, federation: &FederationId, key: &VerifyingKey) -> Result<Self, Failure> {
-        if let Some(shown) = if_offered(node.key(key))? {
-            let works_until = shown.grace_until.filter(|_| shown.standing == "in-grace");
-            let ended = shown.revoked_at.as_deref().and_then(parse_rfc3339).map(OrderedTime);
-            return Ok(Self { name: shown.name, ended, successor: shown.successor, works_until });
-        }
-
-        // Nodes with earlier programs report only the keys of admins and teams.
-        let key = KeyBytes::from(key).to_string();
-        let shown: FederationShown = node.ask(&Query::Federation(federation.clone()))?.answer;
-        let retired = shown.retired_keys.into_iter().find(|retired| retired.key == key);
-        Ok(retired.map_or_else(Self::default, |retired| Self {
-            successor: retired.successor,
-            works_until: retired.works.then_some(retired.works_until),
-            ..Self::default()
-        }))
+    fn of(node: &OpenRegistry, key: &VerifyingKey) -> Result<Self, Failure> {
+        let shown = node.key(key)?.answer;
+        let works_until = shown.grace_until.filter(|_| shown.standing == "in-grace");
+        let ended = shown.revoked_at.as_deref().and_then(parse_rfc3339).map(OrderedTime);
+        Ok(Self { name: shown.name, ended, successor: shown.successor, works_until })
     }
 
     /// Names the key's holder, and the fate of its successor.

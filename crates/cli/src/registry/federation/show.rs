@@ -10,11 +10,8 @@ use serde::Serialize;
 use crate::{
     Failure,
     shared::{
-        context::Context,
-        keys::key_names::KeyNames,
-        operation_arguments::federation_id,
-        output::Output,
-        registry::{RegistryArguments, if_offered},
+        context::Context, keys::key_names::KeyNames, operation_arguments::federation_id, output::Output,
+        registry::RegistryArguments,
     },
 };
 
@@ -36,9 +33,8 @@ struct Details {
     shown: AsOf<FederationShown>,
     /// True if it has a seat, or the council [admitted](registry.md#admitting-a-federation) it.
     admitted: bool,
-    /// Its attestors' keys, oldest first, each as `/api/v1/registry/keys/HEX` shows it; null if the node's program
-    /// doesn't list them.
-    attestors: Option<Vec<KeyShown>>,
+    /// Its attestors' keys, oldest first, each as `/api/v1/registry/keys/HEX` shows it.
+    attestors: Vec<KeyShown>,
     /// Its admin keys whose nodes have [left the council](registry.md#who-votes), if there are any.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     former_member_keys: Vec<String>,
@@ -47,16 +43,15 @@ struct Details {
 pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let registry = arguments.registry.open(context)?;
     let shown: AsOf<FederationShown> = registry.ask(&Query::Federation(arguments.federation.clone()))?;
-    let page = if_offered(registry.attestors(&arguments.federation))?;
+    let page = registry.attestors(&arguments.federation)?.answer;
 
     let mut former_member_keys = registry.former_links();
     former_member_keys.retain(|key| shown.answer.admin_keys.contains(key));
 
-    let admitted = page.as_ref().map_or(shown.answer.on_council, |page| page.federation.admitted);
-    let details = Details { shown, admitted, attestors: page.map(|page| page.attestors), former_member_keys };
+    let admitted = page.federation.admitted;
+    let details = Details { shown, admitted, attestors: page.attestors, former_member_keys };
     output.result(&details, || {
-        let named =
-            details.attestors.iter().flatten().filter_map(|key| Some((key.key.clone(), key.name.clone()?)));
+        let named = details.attestors.iter().filter_map(|key| Some((key.key.clone(), key.name.clone()?)));
         describe(&details, &KeyNames::read().with(named.chain(registry.member_names())))
     });
     Ok(())
@@ -122,10 +117,7 @@ fn describe(
             text += &format!("\n    replaced by {}", names.describe(successor));
         }
     }
-    text += &attestors.as_ref().map_or_else(
-        || "\n  attestors    this node's program doesn't list them".into(),
-        |attestors| describe_attestors(attestors, names),
-    );
+    text += &describe_attestors(attestors, names);
     for evidence in &federation.evidence {
         text += &format!("\n  quarantined for evidence {evidence}");
     }

@@ -14,7 +14,7 @@ use crate::{
         client::Client,
         keys::key_names::{fingerprint_of, key_of_hex},
         operation_arguments::public_key,
-        registry::{LEAST_DIGITS, OpenRegistry, ask_node, if_offered},
+        registry::{LEAST_DIGITS, OpenRegistry, ask_node},
     },
 };
 
@@ -59,8 +59,8 @@ impl TypedKey {
         let former = retired_keys.into_iter().map(|retired| retired.key);
         let of_teams = teams.into_iter().flat_map(|team| team.keys);
         let mut found: Vec<String> = admin_keys.into_iter().chain(of_teams).chain(former).collect();
-        let attestors = if_offered(OpenRegistry::Node(client).attestors(of))?;
-        found.extend(attestors.into_iter().flat_map(|page| page.attestors).map(|attestor| attestor.key));
+        let attestors = OpenRegistry::Node(client).attestors(of)?.answer.attestors;
+        found.extend(attestors.into_iter().map(|attestor| attestor.key));
         found.retain(|key| key.starts_with(start) || fingerprint_of(key).replace(' ', "").starts_with(start));
         found.sort_unstable();
         found.dedup();

@@ -14,7 +14,7 @@ use crate::{
         keys::key_names::hex,
         operation_arguments::{By, federation_id, team_id},
         output::Output,
-        registry::{OpenRegistry, TypedProposal, ask_node, if_offered},
+        registry::{OpenRegistry, TypedProposal, ask_node, if_known},
     },
 };
 
@@ -63,7 +63,7 @@ impl Answer {
         let known = self
             .ask
             .client(context)?
-            .map(|client| if_offered(ask_node(&client, &Query::Requirements(proposal))));
+            .map(|client| if_known(ask_node(&client, &Query::Requirements(proposal))));
         let known: Option<RequirementsWithVote> = known.transpose()?.flatten();
         let vote = known.as_ref().and_then(|known| known.vote.as_ref());
 

@@ -9,19 +9,15 @@ use jurat_text::Message;
 use super::{Unserved, ask_reader, other_answer};
 use crate::{Failure, shared::output::Output};
 
-/// Returns the health of a node, unless its version reports none.
-pub(crate) fn health(dir: &Path) -> Result<Option<Health>, Unserved> {
-    match ask_reader(dir, &ReaderRequest::Health) {
-        Ok(ReaderAnswer::Health(health)) => {
-            for alarm in &health.alarms {
-                Message::adopt(alarm);
-            }
-            Ok(Some(health))
-        }
-        Ok(_) => Err(other_answer().into()),
-        Err(Unserved::UnknownRequest(_)) => Ok(None),
-        Err(unserved) => Err(unserved),
+/// Returns the health of a node.
+pub(crate) fn health(dir: &Path) -> Result<Health, Unserved> {
+    let ReaderAnswer::Health(health) = ask_reader(dir, &ReaderRequest::Health)? else {
+        return Err(other_answer().into());
+    };
+    for alarm in &health.alarms {
+        Message::adopt(alarm);
     }
+    Ok(health)
 }
 
 /// Prints the warnings of a node after a command, whose result stays as it is.
@@ -32,7 +28,7 @@ pub(crate) fn with_warnings(dir: &Path, result: Result<(), Failure>, output: Out
     }
 
     let mut lines = match health(dir) {
-        Ok(health) => health.iter().flat_map(warnings).collect(),
+        Ok(health) => warnings(&health),
         Err(_) if failure.is_some() => Vec::new(),
         Err(trouble) => vec![Failure::from(trouble).to_string()],
     };

@@ -28,7 +28,7 @@ pub(crate) struct LogChoice {
     policy: Option<PathBuf>,
     /// The council, for the registry's genesis: council.json, genesis.json, a node's URL
     /// or directory [default: the log's location]; also verifies the checkpoint, unless you give --policy
-    #[arg(short = 'c', long, alias = "genesis", value_name = "SOURCE", requires = "log")]
+    #[arg(short = 'c', long, value_name = "SOURCE", requires = "log")]
     council: Option<OsString>,
     /// Require this network id, as hex or quoted words
     #[arg(long, value_name = "ID", requires = "log", value_parser = TypedNetwork::new)]

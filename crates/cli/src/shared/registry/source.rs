@@ -160,8 +160,8 @@ impl OpenRegistry {
     }
 }
 
-/// Returns `None` for an answer that a node lacks because its program is older than the query.
-pub(crate) fn if_offered<T>(answer: Result<AsOf<T>, Failure>) -> Result<Option<T>, Failure> {
+/// Returns `None` if the registry doesn't know the subject of a query.
+pub(crate) fn if_known<T>(answer: Result<AsOf<T>, Failure>) -> Result<Option<T>, Failure> {
     match answer {
         Err(failure) if failure.is_negative() => Ok(None),
         answer => Ok(Some(answer?.answer)),

@@ -19,7 +19,7 @@ use crate::{
         client::Client,
         keys::signer,
         operation_arguments::now,
-        registry::{OpenRegistry, ask_node, if_offered},
+        registry::{OpenRegistry, ask_node},
     },
 };
 
@@ -35,7 +35,7 @@ impl Successor<'_> {
         };
         let registry = OpenRegistry::Node(node.clone());
         let holder = |key: &VerifyingKey| -> Result<_, Failure> {
-            Ok(if_offered(registry.key(key))?.and_then(|shown| shown.federation).map(|holder| holder.id))
+            Ok(registry.key(key)?.answer.federation.map(|holder| holder.id))
         };
         let link = Signer::from(SecretKey::Key {
             name: self.former.member.link.name().clone(),
