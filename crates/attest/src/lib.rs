@@ -4,6 +4,18 @@
 //! [`jurat-verify`]: jurat_verify
 //!
 #![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
+//!
+//! ## The API by task
+//!
+//! | to | start with | which gives |
+//! |---|---|---|
+//! | name the key and the log | [`Signer`], [`Anchor`], [`Council`] | [`Attester`] |
+//! | say what you attest | [`Claim`], [`Photo`] | |
+//! | attest a file, a folder or bytes | [`Attester::attest_file`], [`Attester::attest_bytes`] | [`Saved`], [`Attested`], with their [`Warning`]s |
+//! | attest thousands of files | [`Batch`], [`Files`], [`Trust`] | [`Event`]s |
+//! | withdraw | [`Attester::withdraw`], [`Attester::retract`], [`Yank`] | [`Withdrawn`] |
+//! | see a withdrawal before it is sent | [`Attester::prepare_withdrawal`], [`Target`] | [`Withdrawal`] |
+//! | handle an error | [`Failure`], [`Refusal`] | |
 
 mod attester;
 mod batch;

@@ -71,53 +71,6 @@ impl Client {
         Ok(Self { outgoing, nodes, timeout })
     }
 
-    /// Asks only the nodes that were named.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn alone(mut self) -> Self {
-        self.nodes.drop_stand_ins();
-        self
-    }
-
-    /// Adds a node that is asked if the others fail, unless its URL is unusable or would go around their proxy.
-    #[doc(hidden)]
-    pub fn add_spare(&mut self, node: &str) {
-        if self.outgoing.may_stand_in(self.nodes.preferred(), node) {
-            let _ = self.nodes.add(node, Role::Spare);
-        }
-    }
-
-    /// Returns the nodes for another client: the one that answered last comes first, and passwords are included.
-    #[doc(hidden)]
-    pub fn nodes(&self) -> String {
-        self.nodes.list()
-    }
-
-    #[doc(hidden)]
-    pub const fn servers(&self) -> &Servers {
-        &self.nodes
-    }
-
-    /// Returns a client of other nodes, with the same connections and proxy.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn among(&self, nodes: Servers) -> Self {
-        Self { nodes, outgoing: self.outgoing.clone(), timeout: self.timeout }
-    }
-
-    /// Returns a client with the same nodes and connections, and another time limit for responses.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_timeout(&self, timeout: Duration) -> Self {
-        Self { timeout, ..self.clone() }
-    }
-
-    /// Returns the connections, so that downloads need no handshakes of their own.
-    #[doc(hidden)]
-    pub const fn outgoing(&self) -> &Outgoing {
-        &self.outgoing
-    }
-
     /// Submits an attestation and waits until it is in the log. The returned receipt is checked to be about
     /// this attestation and to lead to the root that it names. Only a [`Policy`](jurat_log::Policy) can tell
     /// whether the right members signed that root.
@@ -256,6 +209,50 @@ impl Client {
         }
         reason.extend(error.question.map(|question| format!("; {question}")));
         ClientError::Unreachable { node: without_passwords(node), reason }
+    }
+}
+
+/// Choosing among the nodes, for a program that ranks them itself.
+impl Client {
+    /// Asks only the nodes that were named.
+    #[must_use]
+    pub fn alone(mut self) -> Self {
+        self.nodes.drop_stand_ins();
+        self
+    }
+
+    /// Adds a node that is asked if the others fail, unless its URL is unusable or would go around their proxy.
+    pub fn add_spare(&mut self, node: &str) {
+        if self.outgoing.may_stand_in(self.nodes.preferred(), node) {
+            let _ = self.nodes.add(node, Role::Spare);
+        }
+    }
+
+    /// Returns the nodes for another client: the one that answered last comes first, and passwords are included.
+    pub fn nodes(&self) -> String {
+        self.nodes.list()
+    }
+
+    /// Returns the nodes, with what is known about their health.
+    pub const fn servers(&self) -> &Servers {
+        &self.nodes
+    }
+
+    /// Returns a client of other nodes, with the same connections and proxy.
+    #[must_use]
+    pub fn among(&self, nodes: Servers) -> Self {
+        Self { nodes, outgoing: self.outgoing.clone(), timeout: self.timeout }
+    }
+
+    /// Returns a client with the same nodes and connections, and another time limit for responses.
+    #[must_use]
+    pub fn with_timeout(&self, timeout: Duration) -> Self {
+        Self { timeout, ..self.clone() }
+    }
+
+    /// Returns the connections, so that downloads need no handshakes of their own.
+    pub const fn outgoing(&self) -> &Outgoing {
+        &self.outgoing
     }
 }
 

@@ -52,9 +52,11 @@ const REFUSAL_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A failed download, with the server's refusal if it gave one.
 #[derive(Debug)]
-#[doc(hidden)]
+#[non_exhaustive]
 pub struct DownloadError {
+    /// The reason, as a follower of the log needs it.
     pub failure: GetFailure,
+    /// The response, if it had an error status.
     pub refusal: Option<Refusal>,
 }
 
@@ -136,21 +138,18 @@ impl Getter {
     }
 
     /// Sends all HTTP requests to these servers, with retries and failover.
-    #[doc(hidden)]
     #[must_use]
     pub fn among(self, servers: Option<Servers>) -> Self {
         Self { servers, ..self }
     }
 
     /// Takes any status 403 to mean that a file is missing. A CDN may drop the header by which a bucket's own is known.
-    #[doc(hidden)]
     #[must_use]
     pub fn forbidden_as_missing(self) -> Self {
         Self { is_forbidden_missing: true, ..self }
     }
 
     /// Returns the time limit for downloads that are usually short.
-    #[doc(hidden)]
     pub fn patience(&self, source: &Source) -> Duration {
         self.timeout_of(&source.to_string()).saturating_mul(3)
     }
@@ -179,7 +178,6 @@ impl Getter {
     }
 
     /// Like [`get`](Self::get), but only from this very path.
-    #[doc(hidden)]
     pub async fn get_exact(
         &self,
         source: &Source,

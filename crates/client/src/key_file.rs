@@ -18,6 +18,7 @@ const MAX_BYTES: u64 = 4096;
 
 /// An error reading or writing a key file.
 #[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum KeyFileIoError {
     /// The file can't be read.
     #[error("can't read key file {path}: {error}; if it is elsewhere, name it with --key", path = path.display())]

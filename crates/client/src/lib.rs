@@ -4,6 +4,19 @@
 //! [`jurat-api`]: jurat_api
 //!
 #![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
+//!
+//! ## The API by task
+//!
+//! | to | use |
+//! |---|---|
+//! | submit an attestation | [`Client::attest`], and a [`ReceiptChecker`] for the signatures of its [`LoggedReceipt`] |
+//! | call any other route | [`Client::get`], [`Client::post`], [`Client::lines`] |
+//! | read a response of any status | [`Client::send`], with a [`Request`] |
+//! | handle an error | [`ClientError`], [`Refusal`], [`RefusalKind`] |
+//! | read and write keys | [`key_file`] |
+//! | compute a proof of work | [`solving`] |
+//! | choose proxies, certificates and nodes | [`outgoing`] |
+//! | check or print a URL | [`url`](mod@url) |
 
 mod client;
 #[cfg(feature = "download")]

@@ -15,6 +15,7 @@ const CHUNK: u64 = 8;
 
 /// A search that ended without a nonce.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum Unsolved {
     /// All attempts failed.
     #[error(

@@ -321,6 +321,7 @@ impl From<KeyFileIoError> for Failure {
             KeyFileIoError::Content { path, .. } | KeyFileIoError::Encoding { path, .. } => {
                 Self::io(path, &io::ErrorKind::InvalidData.into(), message)
             }
+            _ => Self::Local(message),
         }
     }
 }

@@ -1,6 +1,22 @@
 //! The verdict on a file: its receipts, manifests and packs, and what a Jurat log says about it today.
 //!
 #![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
+//!
+//! ## The API by task
+//!
+//! | to | start with | which gives |
+//! |---|---|---|
+//! | name the council and the signers | [`Anchor`], [`Verifier`], [`Memory`] | |
+//! | reach the log | [`Location`], or a [`Source`] of your own | [`Log`] |
+//! | verify a file or a folder | [`Verifier::verify_path`] | [`Verdict`], with its [`Outcome`], [`Statement`] and [`Account`] |
+//! | verify many files | [`Verifier::verify_tree`], [`Survey`], [`PinnedLog`] | verdicts, which a [`Tally`] sums up |
+//! | make or check a pack | [`Packer`], [`Verifier::verify_pack`] | [`Draft`], [`Pack`] |
+//! | list statements | [`Query`], [`Audit`] | [`Found`] |
+//! | follow a key or a federation | [`Watch`] | [`Sighting`] |
+//! | find a photo from a copy | [`PhotoSearch`] | [`Similar`] |
+//! | handle an error | [`Failure`] | |
+//!
+//! The modules have the parts from which `jurat-attest` and the command are built.
 // The examples need the feature `photos`, which includes `online`.
 #![cfg(any(not(doctest), feature = "photos"))]
 

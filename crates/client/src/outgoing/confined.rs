@@ -33,7 +33,6 @@ pub fn origin_of(url: &str) -> Option<String> {
 
 impl Outgoing {
     /// Downloads at most `limit` bytes within `patience`, only from these `origins`.
-    #[doc(hidden)]
     pub async fn fetch_within(
         &self,
         origins: &[String],

@@ -31,6 +31,7 @@ const IS_IT_HTTP: &str = "is this the address of its HTTP port?";
 /// The reason why a request has no answer.
 #[derive(Debug, thiserror::Error)]
 #[error("{reason}")]
+#[non_exhaustive]
 pub struct SendError {
     /// The reason, for people.
     pub reason: String,
@@ -63,7 +64,6 @@ impl SendError {
 
 impl Outgoing {
     /// Like [`request`](Self::request), but follows redirects.
-    #[doc(hidden)]
     pub async fn send(&self, mut request: Request<Full<Bytes>>) -> Result<Response<Incoming>, SendError> {
         password::move_to_header(&mut request);
         for _ in 0..=MAX_REDIRECTS {

@@ -32,6 +32,7 @@ const UNUSUAL_CERTIFICATE: &str =
 
 /// An error establishing a TLS connection. Servers are named as in the URL.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum TlsError {
     /// The server's certificate is not accepted.
     #[error("the certificate of {host} {fault}")]
@@ -75,6 +76,7 @@ pub enum TlsError {
 
 /// The fault of a rejected certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum CertificateFault {
     /// The certificate has expired.
     Expired,

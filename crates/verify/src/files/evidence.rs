@@ -53,6 +53,7 @@ pub struct Evidence {
 
 /// The evidence that is named after a file or folder, including what was set aside.
 #[derive(Debug, Clone, Default)]
+#[non_exhaustive]
 pub struct NamedEvidence {
     /// The paths of its receipts.
     pub receipts: BTreeSet<PathBuf>,
@@ -61,6 +62,7 @@ pub struct NamedEvidence {
 }
 
 /// An attested folder above a file.
+#[non_exhaustive]
 pub struct EnclosingFolder {
     /// The folder's path.
     pub folder: PathBuf,

@@ -35,6 +35,7 @@ pub struct Hashes<'a> {
 
 /// The entries of a folder and of its subfolders.
 #[derive(Default)]
+#[non_exhaustive]
 pub struct Folder {
     /// Everything but subfolders, sorted by name.
     pub entries: Vec<Entry>,

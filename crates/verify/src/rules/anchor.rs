@@ -52,6 +52,7 @@ pub enum Signers {
 
 /// The rule by which one checkpoint is checked.
 #[derive(Debug)]
+#[non_exhaustive]
 pub struct Rule {
     /// A checkpoint that this accepts must also pass [`check_witnesses`](Self::check_witnesses).
     pub policy: Policy,

@@ -29,6 +29,7 @@ use crate::{
 
 /// Something that a reader is about to look up.
 #[derive(Debug, Clone, Copy)]
+#[non_exhaustive]
 pub enum Need {
     /// The entry at an index.
     Entry(u64),

@@ -19,6 +19,7 @@ use crate::rules::{
 
 /// A genuine receipt.
 #[derive(Debug, Clone)]
+#[non_exhaustive]
 pub struct VerifiedReceipt {
     /// The result of checking it against the anchor.
     pub verified: Verified,
@@ -68,6 +69,7 @@ pub(crate) enum Judged {
 
 /// A report, with the receipt or manifest on which it rests.
 #[derive(Debug, Clone)]
+#[non_exhaustive]
 pub struct Assessment {
     /// The result of the checks.
     pub report: Report,

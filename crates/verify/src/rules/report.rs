@@ -27,6 +27,7 @@ use crate::rules::{
 /// The checks of one receipt against one file, as `--json` prints them.
 #[derive(Debug, Clone, Serialize)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a field of the JSON")]
+#[non_exhaustive]
 pub struct Report {
     /// The file.
     #[serde(serialize_with = "names::serialize")]
@@ -143,6 +144,7 @@ pub struct Report {
 
 /// The part of a report that is about the file as a whole.
 #[derive(Debug, Clone, Default, Serialize)]
+#[non_exhaustive]
 pub struct Conclusion {
     /// True if the command accepts the file, the same in all of its lines. In the first line for a pack, true if it accepts
     /// the pack and all of its files.

@@ -28,6 +28,7 @@ const SHOWN_CHARACTERS: usize = 400;
 
 /// The meaning of a statement, as far as a verifier can know it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum StatementKind {
     /// It vouches for the file, with at most a caption.
     Plain,

@@ -80,6 +80,7 @@ pub enum WithdrawalStatus {
 
 /// The result of looking for a statement's withdrawal, as `--json` prints it.
 #[derive(Debug, Clone, Default, Serialize)]
+#[non_exhaustive]
 pub struct Withdrawal {
     /// The result of the search.
     pub status: WithdrawalStatus,

@@ -73,6 +73,7 @@ const STALE_AFTER: Duration = Duration::from_hours(1);
 const MAX_AHEAD: Duration = Duration::from_hours(24);
 
 /// A log at one checkpoint. Every entry that an answer rests on is checked against that checkpoint.
+#[non_exhaustive]
 pub struct Lookup {
     /// The log's checkpoint and tiles.
     pub log: OpenedLog,

@@ -230,13 +230,17 @@ impl Source for Location {
     fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, Failure> {
         let (getter, place, path) = (self.getter.clone(), self.place.clone(), path.to_owned());
         self.request(async move {
-            getter.get_exact(&place, &path, limit).await.map_err(|DownloadError { failure, refusal }| {
-                let message = format!("can't read the log at {place}: {}", failure.error);
-                match refusal {
-                    Some(refusal) => Failure::Refused { refusal: refusal.into(), is_indirect: true, message },
-                    None => Failure::Unreachable { message },
-                }
-            })
+            getter.get_exact(&place, &path, limit).await.map_err(
+                |DownloadError { failure, refusal, .. }| {
+                    let message = format!("can't read the log at {place}: {}", failure.error);
+                    match refusal {
+                        Some(refusal) => {
+                            Failure::Refused { refusal: refusal.into(), is_indirect: true, message }
+                        }
+                        None => Failure::Unreachable { message },
+                    }
+                },
+            )
         })
     }
 

@@ -18,6 +18,7 @@ use self::layout::{MAX_DATA_BYTES, data_path};
 use crate::{Failure, source::SharedSource};
 
 /// A log at one of its checkpoints.
+#[non_exhaustive]
 pub struct OpenedLog {
     /// The checkpoint with its signatures.
     pub note: Note,

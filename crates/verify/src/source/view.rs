@@ -67,6 +67,7 @@ pub(crate) struct Ranking {
 
 /// One node of a view.
 #[derive(Clone)]
+#[non_exhaustive]
 pub struct Candidate {
     /// The position in the ranking, from 0.
     pub rank: usize,

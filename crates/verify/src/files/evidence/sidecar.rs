@@ -28,6 +28,7 @@ pub enum SidecarKind {
 
 /// A file that is named like a receipt or a manifest.
 #[derive(Debug, Clone)]
+#[non_exhaustive]
 pub struct Sidecar {
     /// The path of the receipt or manifest itself.
     pub path: PathBuf,
@@ -162,6 +163,7 @@ fn first_existing(mut owners: Vec<PathBuf>) -> PathBuf {
 
 /// The sidecars of one directory.
 #[derive(Default)]
+#[non_exhaustive]
 pub struct Sidecars {
     /// All of them, sorted by name.
     pub all: Vec<Sidecar>,

@@ -23,6 +23,7 @@ const HIDDEN_CHANGE: &str = "the source hides a change of the council that an ea
 
 /// The time at which a checkpoint was the log's latest, as far as its cosignatures show.
 #[derive(Debug, Clone, Default)]
+#[non_exhaustive]
 pub struct Recency {
     /// The time to report for a pack or a saved proof, which claims nothing about today.
     pub(crate) time: Option<UnixMillis>,

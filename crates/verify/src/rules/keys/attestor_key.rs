@@ -10,6 +10,7 @@ use crate::rules::withdrawal::NODES_WORD;
 /// The standing of the key that attested, as `--json` prints it.
 #[derive(Debug, Clone, Serialize)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a field of the JSON")]
+#[non_exhaustive]
 pub struct AttestorKey {
     /// The registry's record of the key.
     #[serde(flatten, serialize_with = "without_nulls")]

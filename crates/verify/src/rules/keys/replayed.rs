@@ -9,6 +9,7 @@ use serde::Serialize;
 use super::standings::Standings;
 
 /// A registry that was rebuilt from a log.
+#[non_exhaustive]
 pub struct Replayed {
     /// The registry after the checkpoint's batch.
     pub registry: Registry,

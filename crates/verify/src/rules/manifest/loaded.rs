@@ -19,6 +19,7 @@ use crate::rules::{
 const MAX_SHOWN_PREDICATE: usize = 65_536;
 
 /// A manifest that was read but not yet verified.
+#[non_exhaustive]
 pub struct LoadedManifest {
     /// The manifest's own path.
     pub path: PathBuf,

@@ -10,6 +10,7 @@ use crate::rules::{dated_by::DatedBy, manifest::Differences};
 
 /// The manifest behind a verdict, as `--json` prints it.
 #[derive(Debug, Clone, Serialize)]
+#[non_exhaustive]
 pub struct ManifestReport {
     /// The manifest's path.
     #[serde(serialize_with = "names::serialize")]
@@ -43,6 +44,7 @@ pub struct ManifestReport {
 
 /// A manifest of an earlier state of a folder.
 #[derive(Debug, Clone, Serialize)]
+#[non_exhaustive]
 pub struct Earlier {
     /// The manifest's path.
     #[serde(serialize_with = "names::serialize")]

@@ -18,6 +18,7 @@ use crate::{
 
 /// The checkpoint against which a proof is made.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum ProofAt {
     /// The latest one that the council has certified.
     Certified,

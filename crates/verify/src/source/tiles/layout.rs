@@ -19,6 +19,7 @@ const LEAF_PREFIX: [u8; 2] = [0, 0];
 
 /// The layout of a log, as far as the place of its checkpoint shows it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub enum Layout {
     /// The layout of <https://c2sp.org/tlog-tiles>, which Jurat and Certificate Transparency use.
     C2sp,
