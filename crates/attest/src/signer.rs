@@ -242,4 +242,20 @@ pub(crate) mod tests {
             assert!(said.contains(words) && said.contains("chmod") == words.contains("chmod"), "{said}");
         }
     }
+
+    #[test]
+    fn a_key_that_does_not_open_names_its_cause() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("desk.key");
+        let Err(Failure::Io(missing)) = Signer::open(&path) else { panic!() };
+        let source = std::error::Error::source(&missing).unwrap().downcast_ref::<std::io::Error>().unwrap();
+        assert_eq!((missing.path(), source.kind()), (&*path, std::io::ErrorKind::NotFound));
+
+        let secret = "PRIVATE+KEY+ana+41db858e+AYEKFALVFGyNhPJEMzD1QIDr+Y7hfZx09iUvxdXHKDFz";
+        key_file::write(&path, &SecretKey::parse(secret, None).unwrap(), Some(b"right")).unwrap();
+        for given in [None, Some(b"wrong".to_vec().into())] {
+            let failure = Signer::open_with(&path, || Ok(given)).unwrap_err();
+            assert!(matches!(failure, Failure::Passphrase(_)) && !failure.may_pass(), "{failure:?}");
+        }
+    }
 }

@@ -67,11 +67,21 @@ fn one_attester_serves_many_threads_in_all_forms_and_loses_no_receipt() {
 
     let published = desk.attest_file(solo.path().join("secret"), &Claim::plain());
     assert!(matches!(published, Err(Failure::Private(_))), "{published:?}");
+    fs::create_dir(solo.path().join("case")).unwrap();
+    let in_case = |content| {
+        fs::write(solo.path().join("case/note"), content).unwrap();
+        desk.attest_file(solo.path().join("case"), &Claim::plain().in_manifest())
+    };
+    in_case("first").unwrap();
+    let changed = in_case("second");
+    assert!(matches!(changed, Err(Failure::Changed(_))), "{changed:?}");
+    let unattested = desk.withdraw(solo.path().join("case/note"), "wrong");
+    assert!(matches!(unattested, Err(Failure::NotFound(_))), "{unattested:?}");
     solo.run("council new other --members 1").success();
     let other = Council::new(Anchor::parse(solo.read("other/genesis.json")).unwrap(), &solo.url).unwrap();
     let misled = Attester::new(Signer::open(solo.path().join("ana.key")).unwrap(), other);
     assert!(matches!(misled.attest_bytes("a", b"a", &Claim::plain()), Err(Failure::CheckFailed(_))));
-    assert_eq!(solo.status()["log_size"], 4);
+    assert_eq!(solo.status()["log_size"], 5);
 }
 
 #[test]
