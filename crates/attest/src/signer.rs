@@ -251,8 +251,8 @@ pub(crate) mod tests {
         let source = std::error::Error::source(&missing).unwrap().downcast_ref::<std::io::Error>().unwrap();
         assert_eq!((missing.path(), source.kind()), (&*path, std::io::ErrorKind::NotFound));
 
-        let secret = "PRIVATE+KEY+ana+41db858e+AYEKFALVFGyNhPJEMzD1QIDr+Y7hfZx09iUvxdXHKDFz";
-        key_file::write(&path, &SecretKey::parse(secret, None).unwrap(), Some(b"right")).unwrap();
+        let secret = SecretKey::Seed { name: KeyName::new("ana").unwrap(), seed: Seed::from_bytes([1; 32]) };
+        key_file::write(&path, &secret, Some(b"right")).unwrap();
         for given in [None, Some(b"wrong".to_vec().into())] {
             let failure = Signer::open_with(&path, || Ok(given)).unwrap_err();
             assert!(matches!(failure, Failure::Passphrase(_)) && !failure.may_pass(), "{failure:?}");

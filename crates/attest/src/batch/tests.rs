@@ -87,7 +87,7 @@ fn an_attester_refuses_a_private_file_before_it_asks_a_node() {
     node.set_nonblocking(true).unwrap();
     let council = Council::unpinned(&format!("http://{}", node.local_addr().unwrap())).unwrap();
     let refused = Attester::new(signer(), council).attest_file(&memo, &Claim::plain());
-    assert!(matches!(refused, Err(Failure::Usage(_))), "{refused:?}");
+    assert!(matches!(refused, Err(Failure::Private(_))), "{refused:?}");
     assert!(node.accept().is_err());
 }
 
