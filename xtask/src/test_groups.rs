@@ -41,7 +41,6 @@ const ROWS: &[(&str, &str, Group)] = &[
     ("suites", "interop::tor::", Group::Overlays),
     ("suites", "interop::reticulum::", Group::Overlays),
     ("suites", "upgrade::members_of_the_old_program", Group::Upgrade),
-    ("suites", "upgrade::a_member_that_the_old_program", Group::Upgrade),
     ("suites", "lifecycle::last_release::", Group::Upgrade),
     ("suites", "compat::key_value_store::beside_the_last_release", Group::Upgrade),
     ("suites", "", Group::Integration),

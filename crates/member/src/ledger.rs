@@ -124,7 +124,7 @@ pub trait Ledger {
     }
 
     /// Returns a key's revocation of itself, if one took effect. The registry lists only the first of these.
-    fn self_revocation(&self, key: &KeyBytes) -> Result<Option<Notice>, LedgerError> {
+    fn self_revocation(&self, key: &KeyBytes) -> Result<Option<RevocationNotice>, LedgerError> {
         Err(LedgerError(format!("this ledger can't tell whether key {key} has revoked itself")))
     }
 

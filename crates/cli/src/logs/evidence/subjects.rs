@@ -121,7 +121,7 @@ fn subject_root(log: &OpenedLog, output: Output) -> Result<SubjectRoot, Failure>
         }
         keys.extend(SubjectBatch::of_subjects(&subjects).keys());
         let batch = SubjectBatch::of_keys(keys);
-        map.add(&rows, &batch).map_err(Failure::unreachable)?;
+        map.add(&rows, &batch).map_err(Failure::internal)?;
         rows.extend(batch.keys());
         progress.inc(1);
     }

@@ -75,7 +75,9 @@ fn read_for(path: &Path, history: &CouncilHistory) -> Result<Content, Failure> {
     let (network, own) = (&content.network, history.genesis().network().to_string());
     if *network != own {
         let path = path.display();
-        return Err(Failure::False(format!("{path} is for network {network}, but this council's is {own}")));
+        return Err(Failure::Rejected(format!(
+            "{path} is for network {network}, but this council's is {own}"
+        )));
     }
     Ok(content)
 }
@@ -89,7 +91,10 @@ pub(crate) fn read_request(path: &Path) -> Result<CouncilChange, Failure> {
 fn read_any(path: &Path) -> Result<Content, Failure> {
     let json = files::read_text(path, MAX_BYTES, "council change")?;
     let refused = |reason: &dyn std::fmt::Display| {
-        Failure::False(format!("{} is not a council change: {reason}; make a new request", path.display()))
+        Failure::Malformed(format!(
+            "{} is not a council change: {reason}; make a new request",
+            path.display()
+        ))
     };
     let document: Document = serde_json::from_slice(&json).map_err(|error| refused(&error))?;
     let decode = |text: &String| {
@@ -127,7 +132,7 @@ pub(super) fn write_invited(
 }
 
 fn write_document(path: &Path, document: &Document) -> Result<(), Failure> {
-    let json = serde_json::to_string_pretty(document).map_err(Failure::unreachable)? + "\n";
+    let json = serde_json::to_string_pretty(document).map_err(Failure::internal)? + "\n";
     Ok(files::write_whole(path, json.as_bytes())?)
 }
 
@@ -194,27 +199,6 @@ pub(super) fn warn_of_lost_seat(change: &CouncilChange, history: &CouncilHistory
     let holder = first.as_ref().and_then(|registry| registry.seat_holder(&seat.member.link.key().into()));
     let id = holder.map_or("FEDERATION", FederationId::as_str);
     output.complain(&crate::shared::seats::lost_seat_warning(&federation, id));
-}
-
-/// Warns of a step that an earlier release refuses, along with the whole history.
-pub(super) fn warn_of_older_readers(change: &CouncilChange, history: &CouncilHistory, output: Output) {
-    if change.invited_at().is_some() {
-        return invitation::warn_of_consequences(change, history, output);
-    }
-    let joins = change.change().joins().is_some();
-    let (step, release) = if change.kept_name(history).is_some() {
-        ("a member keeps its name with new keys", 2)
-    } else if joins && change.change().leaves().is_some() {
-        ("a member is replaced", 1)
-    } else if joins && change.proposal().is_some() {
-        ("a member joins by a proposal", 1)
-    } else {
-        return;
-    };
-    output.complain(&format!(
-        "warning: programs up to release {release} can't read a history in which {step}: have readers and mirrors upgrade first; \
-         docs/upgrading.md lists the releases"
-    ));
 }
 
 fn keys(newcomer: &Newcomer, history: &CouncilHistory) -> String {

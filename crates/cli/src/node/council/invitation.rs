@@ -91,7 +91,7 @@ pub(super) fn draw_up(
         newcomers.try_into().map_err(|_| Failure::Usage(THREE_AT_ONCE.into()))?;
 
     // The clock may have been set back since the last invitation was called off.
-    let called_off = CallOff::of(config).read().map_err(Failure::unreachable)?;
+    let called_off = CallOff::of(config).read().map_err(Failure::local)?;
     let time = unix_millis().max(called_off.map_or(0, |time| time.0.saturating_add(1)));
     Ok(CouncilChange::invitation(history.epoch(), UnixMillis(time), newcomers))
 }
@@ -105,16 +105,15 @@ fn newcomer_in(path: &Path, history: &CouncilHistory) -> Result<Newcomer, Failur
         )));
     };
     check_request(&request, history)
-        .map_err(|refusal| Failure::False(format!("{}: {refusal}", names::shown(path))))?;
+        .map_err(|refusal| Failure::Rejected(format!("{}: {refusal}", names::shown(path))))?;
     Ok(newcomer.clone())
 }
 
-/// Says who has to act before a solo log grows.
-pub(super) fn warn_of_consequences(change: &CouncilChange, history: &CouncilHistory, output: Output) {
-    output.complain(
-        "warning: programs and pages up to version 0.1.1 can't read a history in which a solo log grows, and go on \
-         trusting its founder alone: have readers, writers, followers, mirrors and guests upgrade first",
-    );
+/// Says what outside witnesses have to do, if a change lets a solo log grow.
+pub(super) fn warn_of_witnesses(change: &CouncilChange, history: &CouncilHistory, output: Output) {
+    if change.invited_at().is_none() {
+        return;
+    }
     let members = change.newcomers().filter_map(|newcomer| newcomer.member(history.genesis().origin()).ok());
     output.complain("warning: outside witnesses of this log need the new log keys beside the present one:");
     for member in members {

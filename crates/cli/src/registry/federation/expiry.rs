@@ -13,7 +13,7 @@ use crate::{
         keys::key_names::hex,
         operation_arguments::{self, now},
         output::Output,
-        registry::{OpenRegistry, if_offered},
+        registry::OpenRegistry,
     },
 };
 
@@ -54,7 +54,7 @@ pub(super) fn set(
     // Between the two operations, a key's holder could replace it with a key that has no end.
     for key in keys {
         if is_replaced(context, key, arguments)? {
-            return Err(Failure::False(format!(
+            return Err(Failure::Rejected(format!(
                 "a key was replaced before it got its end, and its successor has none; to stop both:{}",
                 retirement(key).flag("--with-successors --key ADMIN").line()
             )));
@@ -65,5 +65,5 @@ pub(super) fn set(
 
 fn is_replaced(context: &Context, key: &VerifyingKey, arguments: &AskArguments) -> Result<bool, Failure> {
     let Some(client) = arguments.client(context)? else { return Ok(false) };
-    Ok(if_offered(OpenRegistry::Node(client).key(key))?.is_some_and(|shown| shown.successor.is_some()))
+    Ok(OpenRegistry::Node(client).key(key)?.answer.successor.is_some())
 }

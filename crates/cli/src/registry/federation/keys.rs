@@ -1,10 +1,7 @@
 //! `jurat federation add-keys`, `rotate-key`, `retire-key` and `revoke-key`
 
 use clap::Args;
-use jurat_client::{
-    registry_json::{FederationShown, Query},
-    time::parse_rfc3339,
-};
+use jurat_client::time::parse_rfc3339;
 use jurat_crypto::VerifyingKey;
 use jurat_trust::{
     Act, FederationId, KeyBytes, KeyGroup, OrderedTime, RevocationTerms, Rotation, RulesVersion, TeamId,
@@ -22,7 +19,7 @@ use crate::{
         keys::key_names::KeyNames,
         operation_arguments::{By, GraceArguments, past_time, public_key, team_id},
         output::Output,
-        registry::{OpenRegistry, if_offered},
+        registry::OpenRegistry,
     },
 };
 
@@ -149,7 +146,7 @@ pub(super) fn retire(context: &Context, arguments: &RetireArguments, output: Out
     retirement.tell(*with_successors, output);
     if let Some(until) = retirement.works_until.filter(|_| rules < RulesVersion::THIRD.number()) {
         let latest = RulesVersion::THIRD;
-        return Err(Failure::False(format!(
+        return Err(Failure::Rejected(format!(
             "the key was replaced or revoked and works until {until}: version {rules} of the registry's rules can't end \
              that sooner, version {latest} can:{}",
             adoption_of(latest.number()).line()
@@ -200,7 +197,7 @@ impl EndArguments {
     fn look_up(&self, context: &Context) -> Result<(VerifyingKey, Retirement), Failure> {
         let (client, federation) = (self.ask.client(context)?, &self.by.federation);
         let key = self.revoked.find(client.clone(), federation)?;
-        let retirement = client.map(|client| Retirement::of(&OpenRegistry::Node(client), federation, &key));
+        let retirement = client.map(|client| Retirement::of(&OpenRegistry::Node(client), &key));
         Ok((key, retirement.transpose()?.unwrap_or_default()))
     }
 
@@ -208,7 +205,7 @@ impl EndArguments {
     fn proven_end(&self, context: &Context, key: &VerifyingKey) -> Result<Option<OrderedTime>, Failure> {
         let Some(client) = self.ask.client(context)? else { return Ok(None) };
         KeyLoss::since(context.location_of(&client)?, &self.ask.history(context)?, key).map_err(|failure| {
-            Failure::Unreachable(format!(
+            Failure::Incomplete(format!(
                 "nothing was sent, since the node doesn't prove that the key was replaced before the theft: {failure}; \
                  ask another node, or give --with-successors or --keep-successors"
             ))
@@ -230,22 +227,11 @@ struct Retirement {
 }
 
 impl Retirement {
-    fn of(node: &OpenRegistry, federation: &FederationId, key: &VerifyingKey) -> Result<Self, Failure> {
-        if let Some(shown) = if_offered(node.key(key))? {
-            let works_until = shown.grace_until.filter(|_| shown.standing == "in-grace");
-            let ended = shown.revoked_at.as_deref().and_then(parse_rfc3339).map(OrderedTime);
-            return Ok(Self { name: shown.name, ended, successor: shown.successor, works_until });
-        }
-
-        // Nodes with earlier programs report only the keys of admins and teams.
-        let key = KeyBytes::from(key).to_string();
-        let shown: FederationShown = node.ask(&Query::Federation(federation.clone()))?.answer;
-        let retired = shown.retired_keys.into_iter().find(|retired| retired.key == key);
-        Ok(retired.map_or_else(Self::default, |retired| Self {
-            successor: retired.successor,
-            works_until: retired.works.then_some(retired.works_until),
-            ..Self::default()
-        }))
+    fn of(node: &OpenRegistry, key: &VerifyingKey) -> Result<Self, Failure> {
+        let shown = node.key(key)?.answer;
+        let works_until = shown.grace_until.filter(|_| shown.standing == "in-grace");
+        let ended = shown.revoked_at.as_deref().and_then(parse_rfc3339).map(OrderedTime);
+        Ok(Self { name: shown.name, ended, successor: shown.successor, works_until })
     }
 
     /// Names the key's holder, and the fate of its successor.

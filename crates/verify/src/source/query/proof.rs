@@ -18,6 +18,7 @@ use crate::{
 
 /// The checkpoint against which a proof is made.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum ProofAt {
     /// The latest one that the council has certified.
     Certified,
@@ -127,5 +128,5 @@ fn fetch_from(
 }
 
 fn unproven(reason: impl std::fmt::Display) -> Failure {
-    Failure::Unreachable(format!("the node's proof does not hold: {reason}"))
+    Failure::BadResponse(format!("the node's proof does not hold: {reason}"))
 }
