@@ -3,9 +3,7 @@
 use clap::Args;
 use jurat_client::time::parse_rfc3339;
 use jurat_crypto::VerifyingKey;
-use jurat_trust::{
-    Act, FederationId, KeyBytes, KeyGroup, OrderedTime, RevocationTerms, Rotation, RulesVersion, TeamId,
-};
+use jurat_trust::{Act, KeyGroup, OrderedTime, RevocationTerms, Rotation, RulesVersion, TeamId};
 use jurat_verify::source::KeyLoss;
 
 use crate::{
