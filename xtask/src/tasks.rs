@@ -288,6 +288,8 @@ pub(crate) fn packages_beside(builds: Vec<Step>) -> Vec<Step> {
         Step::new("old keys", in_both_packages("stories/old-keys")),
         Step::new("requests", in_both_packages("stories/requests")),
         Step::new("failed requests", in_both_packages("stories/failures")),
+        Step::new("many at once", in_both_packages("stories/many")),
+        Step::new("the audit log's guide", in_both_packages("stories/audit-guide")),
         Step::new("the packages' command", in_both_packages("command/command")),
         Step::new("HTTP situations", in_both_packages("http/http")),
         // A step on one core waits for the background, and so for the altered receipts.
