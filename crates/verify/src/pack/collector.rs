@@ -90,7 +90,10 @@ impl<'a> Collector<'a> {
     /// Fetches side by side what [`add`](Self::add) will ask about some files.
     pub(super) fn prefetch(&self, digests: &[Digest]) {
         let kept = self.kept;
-        self.lookup.prefetch_with(digests, |lookup, digest| {
+        let mut new = HashSet::new();
+        let digests: Vec<_> =
+            digests.iter().copied().filter(|digest| !self.seen.contains(digest) && new.insert(*digest)).collect();
+        self.lookup.prefetch_with(&digests, |lookup, digest| {
             for statement in rehearse(lookup, kept, digest)? {
                 rehearse(lookup, kept, &withdrawal_subject(&statement))?;
             }
@@ -386,13 +389,15 @@ fn read_kept(kept: &ReceiptPaths, index: u64) -> impl Iterator<Item = Vec<u8>> {
 /// Lets a receipt at hand save the bundle of its entry. The node must still serve the entry in a receipt of its own, so
 /// that a list of redactions that is stale or false can't bring erased text into a pack.
 fn offer_kept(lookup: &Lookup, kept: &ReceiptPaths, index: u64) {
+    if lookup.may_be_redacted(index) {
+        return;
+    }
     let attestation_in =
         |bytes: Vec<u8>| Attestation::from_envelope(Receipt::parse(&bytes).ok()?.extra()).ok();
     let is_served = |attestation: &Attestation| {
         let leaf = Entry::Attestation(attestation.clone()).leaf_hash();
         let served = || attestation_in(lookup.log.source.receipt(&leaf).ok()??.into_bytes());
-        !lookup.may_be_redacted(index)
-            && lookup.has_leaf(index, &leaf)
+        lookup.has_leaf(index, &leaf)
             && served().as_ref() == Some(attestation)
     };
     if let Some(attestation) = read_kept(kept, index).filter_map(attestation_in).find(is_served) {
