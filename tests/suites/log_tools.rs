@@ -4,7 +4,7 @@ use std::{fs, path::Path};
 
 use jurat_crypto::Digest;
 use jurat_log::{ConsistencyProof, Policy, Receipt, TreeSize, verify_receipt};
-use jurat_tests::{Answer, Attestor, Council, Finished, jurat, path};
+use jurat_tests::{Answer, Attestor, Council, Finished, TiledLog, jurat, path, tiled_policy};
 use serde_json::Value;
 
 const ENTRIES: usize = 300;
@@ -33,6 +33,31 @@ fn holds(receipt: &[u8], file: usize, policy: &Policy) -> bool {
 }
 
 #[test]
+fn only_a_log_that_extends_the_kept_checkpoint_is_consistent() {
+    let dir = tempfile::tempdir().unwrap();
+    let (copy, policy) = (dir.path().join("copy"), tiled_policy(dir.path()));
+    TiledLog::new(300, "honest").write(&copy);
+    let check = |flags: &[&str]| {
+        jurat(["log", "consistency", "--log", path(&copy), "--policy", path(&policy)].iter().chain(flags))
+    };
+
+    let kept = dir.path().join("kept.checkpoint");
+    for (size, history, code) in [
+        (100, "honest", 0),
+        (300, "honest", 0),
+        (100, "rewritten", 1),
+        (300, "rewritten", 1),
+        (301, "honest", 3),
+        (0, "honest", 2),
+    ] {
+        fs::write(&kept, &TiledLog::new(size, history).files["checkpoint"]).unwrap();
+        let checked = check(&["--kept", path(&kept)]);
+        assert_eq!(checked.code, Some(code), "{size} {history}: {checked:?}");
+    }
+    assert_eq!((check(&[]).code, check(&["100"]).code), (Some(2), Some(2)));
+}
+
+#[test]
 fn entries_and_proofs_come_from_nodes_and_directories() {
     let council = Council::start();
     let policy = council.policy();
@@ -41,7 +66,11 @@ fn entries_and_proofs_come_from_nodes_and_directories() {
         Some(3),
         "nothing is certified"
     );
-    attest(&council, 0..ENTRIES);
+    attest(&council, 0..100);
+    council.until_same_log(100);
+    let kept = council.dir().join("kept.jurat");
+    log(&council, &["prove", "0", "--log", &council.url(0), "-o", path(&kept)]).success();
+    attest(&council, 100..ENTRIES);
     council.until_same_log(ENTRIES as u64);
     // The files in a node's directory are a second behind.
     assert!(council.stop(1).success());
@@ -64,15 +93,17 @@ fn entries_and_proofs_come_from_nodes_and_directories() {
             proof["hashes"].as_array().unwrap().len()
         );
 
-        let grown = log(&council, &["consistency", "100", "260", "--log", &source]).success().json();
+        let up_to =
+            |size| log(&council, &["consistency", "--kept", path(&kept), "--size", size, "--log", &source]);
+        let grown = up_to("260").success().json();
         let hex = |value: &Value| value.as_str().unwrap().parse::<Digest>().unwrap();
         let hashes = grown["hashes"].as_array().unwrap().iter().map(hex).collect();
         let proof = ConsistencyProof::new(hashes).unwrap();
         let size = |size| TreeSize::new(size).unwrap();
         let (old, new) = (hex(&grown["old_root"]), hex(&grown["new_root"]));
         assert_eq!(proof.verify(size(100), size(260), &old, &new), Ok(()));
-        for (nonsense, code) in [(["0", "9"], 2), (["9", "8"], 2), (["9", "301"], 1)] {
-            let asked = log(&council, &["consistency", nonsense[0], nonsense[1], "--log", &source]);
+        for (nonsense, code) in [("0", 2), ("99", 2), ("301", 1)] {
+            let asked = up_to(nonsense);
             assert_eq!(asked.code, Some(code), "{asked:?}");
         }
     }

@@ -31,7 +31,7 @@ const COMMANDS: [(&str, Use); 23] = [
     ("log import --log source -c pinned.json --leave-out", Use::Writes),
     ("log entry 0", Use::Reads),
     ("log prove 0 -o OUT", Use::Reads),
-    ("log consistency 1", Use::Reads),
+    ("log consistency --kept kept.jurat", Use::Reads),
     ("log tail -n 1", Use::Reads),
     ("registry show", Use::Reads),
     ("pending --as fed:lab", Use::Reads),

@@ -120,6 +120,8 @@ fn a_council_is_mirrored_while_it_grows_and_read_when_it_is_gone() {
     assert_eq!(added["sources"].as_array().unwrap().len(), 4, "{added}");
     mirror.start();
     mirror.until_size(300);
+    let kept = mirror.path().join("kept.checkpoint");
+    fs::copy(mirror.copy(council.origin()).join("checkpoint"), &kept).unwrap();
     for grown in [301, 512, 700] {
         let from = usize::try_from(mirror.shown()["log_size"].as_u64().unwrap()).unwrap();
         attest(&council, from..grown);
@@ -164,7 +166,8 @@ fn a_council_is_mirrored_while_it_grows_and_read_when_it_is_gone() {
         let entry = jurat(entry).success().json();
         let file = entry["subjects"][0]["name"].as_str().unwrap().to_owned();
         verify_receipt(&fs::read(&receipt).unwrap(), &Digest::of(file.as_bytes()), &policy).unwrap();
-        let grown = ["log", "consistency", "300", "720", "--log", &source, "--policy"];
+        let grown =
+            ["log", "consistency", "--kept", path(&kept), "--size", "720", "--log", &source, "--policy"];
         jurat(grown.iter().chain(&[path(council.policy_path())])).success();
     }
     until_true("all sources to be given up", || {

@@ -49,7 +49,7 @@ backup council/node-1 backup-{n}
 log tail --node {node}
 log entry 0 --log {node}
 log prove 0 --log {node}
-log consistency 1 --log {node}
+log consistency --kept report.txt.jurat --log {node}
 log export copy-{n} --log {node} --policy council/policy
 log prune copied --below 1
 log import --log {node} --policy council/policy --node {node}

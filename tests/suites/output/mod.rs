@@ -154,7 +154,7 @@ fn likely_commands_work_and_mistakes_are_named() {
         assert!(run.code == Some(code) && format!("{}{}", run.stdout, run.stderr).contains(words), "{run:?}");
     };
 
-    for command in ["entry 0", "prove 0", "consistency 1", "tail", "export copy"] {
+    for command in ["entry 0", "prove 0", "consistency --kept report.txt.jurat", "tail", "export copy"] {
         fails(&format!("log {command} --node {{node}} -c other/node-1"), 1, "another log");
         solo.run(&format!("log {command} --node {{node}} -c {{node}}")).success();
     }

@@ -269,8 +269,19 @@ fn a_follower_goes_on_where_its_store_was_full_and_readers_find_files_by_few_req
         let reads = store.state().reads;
         assert!(reads <= most, "{reads} requests for entry {index}");
     }
-    let shown =
-        jurat(["log", "consistency", "100", "--log", &store.url, "--policy", path(&policy), "--json"]);
+    let kept = dir.path().join("kept.checkpoint");
+    fs::write(&kept, &TiledLog::new(100, ATTESTED).files["checkpoint"]).unwrap();
+    let shown = jurat([
+        "log",
+        "consistency",
+        "--kept",
+        path(&kept),
+        "--log",
+        &store.url,
+        "--policy",
+        path(&policy),
+        "--json",
+    ]);
     assert_eq!(shown.success().json()["new_size"], 70_000);
     assert!(String::from_utf8_lossy(&store.state().files["checkpoint"]).starts_with(TILED_ORIGIN));
 }

@@ -155,7 +155,10 @@ pub(crate) fn all_commands() -> BTreeMap<&'static str, Vec<Printed>> {
         ("jurat log tail", vec![jurat(dir, &format!("log tail --node {node} --json"))]),
         ("jurat log entry", vec![jurat(dir, &format!("log entry 0 {log}"))]),
         ("jurat log prove", vec![jurat(dir, &format!("log prove 0 {log}"))]),
-        ("jurat log consistency", vec![jurat(dir, &format!("log consistency 1 {log}"))]),
+        (
+            "jurat log consistency",
+            vec![jurat(dir, &format!("log consistency --kept report.txt.jurat {log}"))],
+        ),
         ("jurat log export", vec![jurat(dir, &format!("log export copy {log}"))]),
         ("jurat log prune", vec![jurat(dir, "log prune copy --below 1 --json")]),
         ("jurat log import", vec![jurat(dir, &format!("log import {log} --node {node}"))]),

@@ -1,31 +1,38 @@
 //! `jurat log consistency`
 
+use std::path::{Path, PathBuf};
+
 use clap::Args;
 use data_encoding::BASE64;
 use jurat_api::counts;
-use jurat_log::{ConsistencyProof, tree_root};
+use jurat_log::{Checkpoint, ConsistencyProof, tree_root};
+use jurat_text::names;
+use jurat_verify::rules::shorter_log;
 use serde::Serialize;
 
 use crate::{
     Failure,
     shared::{
         context::Context,
-        log_source::{CheckedLogArguments, proof_failure, prove_failure},
+        log_source::{CheckedLogArguments, proof_failure, prove_failure, read_checkpoint},
         output::Output,
     },
 };
 
-/// Build a consistency proof between two log sizes
+/// Check that a log still has everything under a checkpoint that you kept
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Example: jurat log consistency 100 --log http://127.0.0.1:8100 --policy council.policy\n\
+    after_help = "Example: jurat log consistency --kept report.pdf.jurat --log http://127.0.0.1:8100 --policy council.policy\n\
     Prints both roots and the verified proof (RFC 6962, section 2.1.2)."
 )]
 pub(crate) struct Arguments {
-    /// The smaller size, 1 or more
-    old: u64,
-    /// The larger size [default: the checkpoint's]
-    new: Option<u64>,
+    /// A receipt or signed checkpoint from an earlier day. A rewritten log is consistent with itself, so only this
+    /// shows the change
+    #[arg(long, value_name = "FILE")]
+    kept: PathBuf,
+    /// Prove up to this size [default: the checkpoint's]
+    #[arg(long, value_name = "N")]
+    size: Option<u64>,
     #[command(flatten)]
     log: CheckedLogArguments,
 }
@@ -33,7 +40,7 @@ pub(crate) struct Arguments {
 /// The proof, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Proof {
-    /// Size of the smaller tree.
+    /// Size of the kept checkpoint.
     old_size: u64,
     /// Its root.
     old_root: String,
@@ -46,15 +53,25 @@ struct Proof {
 }
 
 pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let kept = read_kept(&arguments.kept)?;
     let log = arguments.log.open(context)?;
-    let new = log.size_within(arguments.new.unwrap_or_else(|| log.size().value()))?;
-    let old = log.size_within(arguments.old)?;
-    if arguments.old == 0 || old > new {
-        let message =
-            format!("a proof leads from 1 or more entries to as many or more, not from {old} to {new}");
-        return Err(Failure::Usage(message));
+    let file = names::shown(&arguments.kept);
+    if kept.origin() != log.checkpoint.origin() {
+        let (kept, shown) = (kept.origin(), log.checkpoint.origin());
+        return Err(Failure::CheckFailed(format!("{file} is of another log, {kept}, and not of {shown}")));
     }
-    let old_root = tree_root(&log.reader, old).map_err(proof_failure)?;
+    let (old, old_root) = (kept.size(), *kept.root());
+    if log.size() < old {
+        return Err(shorter_log(log.size().value(), old.value()));
+    }
+    log.confirm(&kept).map_err(|failure| failure.about(&file))?;
+
+    let new = log.size_within(arguments.size.unwrap_or_else(|| log.size().value()))?;
+    if old > new {
+        return Err(Failure::Usage(format!(
+            "a proof leads from {old} entries to as many or more, not to {new}"
+        )));
+    }
     let new_root = tree_root(&log.reader, new).map_err(proof_failure)?;
     let proof = ConsistencyProof::generate(&log.reader, old, new).map_err(prove_failure)?;
     proof.verify(old, new, &old_root, &new_root).map_err(|error| Failure::CheckFailed(error.to_string()))?;
@@ -74,4 +91,16 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
         text
     });
     Ok(())
+}
+
+fn read_kept(file: &Path) -> Result<Checkpoint, Failure> {
+    let shown = names::shown(file);
+    let kept = Checkpoint::parse(read_checkpoint(file)?.text())
+        .map_err(|error| Failure::Malformed(format!("{shown} has no checkpoint: {error}")))?;
+    if kept.size().value() == 0 {
+        return Err(Failure::Usage(format!(
+            "{shown} is the checkpoint of an empty log, which every log extends"
+        )));
+    }
+    Ok(kept)
 }
