@@ -34,7 +34,6 @@ mod reconciling;
 mod registry;
 mod replica;
 mod replicated;
-mod requests;
 mod sealed_files;
 mod sealing;
 mod signature_batches;
@@ -106,12 +105,6 @@ pub const TARGETS: &[Target] = &[
         memory: DECODER,
     },
     Target { name: "key_file", body: keys::key_file, seeds: keys::key_file_seeds, memory: DECODER },
-    Target {
-        name: "plain_request",
-        body: requests::plain_request,
-        seeds: requests::plain_request_seeds,
-        memory: DECODER,
-    },
     Target { name: "folder_manifest", body: files::manifest, seeds: files::manifest_seeds, memory: DECODER },
     Target { name: "checksums", body: files::checksums, seeds: files::checksums_seeds, memory: DECODER },
     Target {

@@ -41,7 +41,6 @@ fn serialize_proven<S: Serializer>(proven: &ProvenEntry, serializer: S) -> Resul
 
 impl Answer {
     /// Returns the header with the longest wait that one of these answers asks for.
-    #[doc(hidden)]
     #[must_use]
     pub fn retry_after(answers: &[Self]) -> Option<[(HeaderName, HeaderValue); 1]> {
         let wait =

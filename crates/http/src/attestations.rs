@@ -46,7 +46,7 @@ async fn submit(destination: Arc<dyn Destination>, request: Request) -> Result<R
         room.take(
             parsed.iter().map(|line| if line.is_ok() { BYTES_PER_ENTRY } else { BYTES_PER_REFUSAL }).sum(),
         )?;
-        let answers = destination.submit_stamped(parsed, wait, stamp).await?;
+        let answers = destination.submit(parsed, wait, stamp).await?;
         Ok(if is_ndjson { ndjson_response(answers) } else { single_response(answers) })
     })
     .await

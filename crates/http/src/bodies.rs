@@ -190,7 +190,7 @@ pub fn has_media_type(headers: &HeaderMap, wanted: &str) -> bool {
 }
 
 /// Like [`has_media_type`], for the value of the header's field.
-pub(crate) fn is_media_type(value: &[u8], wanted: &str) -> bool {
+fn is_media_type(value: &[u8], wanted: &str) -> bool {
     value.get(..wanted.len()).is_some_and(|start| start.eq_ignore_ascii_case(wanted.as_bytes()))
 }
 

@@ -8,7 +8,7 @@ use jurat_engine::{Handle, Outcome, SubmitError, Timeouts};
 use jurat_member::Denial;
 
 use crate::{
-    Answer, Bodies, HttpStats, Problem, Wait, delay::Delay, refusals, submission::NodeDestination,
+    Answer, Bodies, BoxFuture, Destination, HttpStats, Problem, Wait, delay::Delay, refusals,
     submitted_operations::SubmittedOperations,
 };
 
@@ -35,7 +35,6 @@ impl OwnCouncil {
     }
 
     /// Returns the queue of the registry operations that the member accepts.
-    #[doc(hidden)]
     #[must_use]
     pub fn operations(&self) -> SubmittedOperations {
         self.operations.clone()
@@ -117,11 +116,22 @@ impl OwnCouncil {
     }
 }
 
-impl NodeDestination for OwnCouncil {
-    fn body_memory(&self) -> &Bodies {
+impl Destination for OwnCouncil {
+    fn bodies(&self) -> &Bodies {
         &self.bodies
     }
 
+    fn submit(
+        self: Arc<Self>,
+        parsed: Vec<Result<EntryBytes, Problem>>,
+        wait: Option<Wait>,
+        stamp: Option<u64>,
+    ) -> BoxFuture<Result<Vec<Answer>, Problem>> {
+        Box::pin(self.answers(parsed, wait, stamp))
+    }
+}
+
+impl OwnCouncil {
     async fn answers(
         self: Arc<Self>,
         parsed: Vec<Result<EntryBytes, Problem>>,

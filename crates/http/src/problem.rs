@@ -74,7 +74,6 @@ impl Problem {
     }
 
     /// Returns true if only this writer has to wait, while the node serves others.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_about_writer(&self) -> bool {
         matches!(&*self.title, "allowance used up" | "no room for strangers")

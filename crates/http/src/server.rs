@@ -34,10 +34,9 @@ use tokio::{
 use tracing::{debug, warn};
 
 use crate::{
-    BoxFuture, HttpStats, Problem,
+    HttpStats, Problem,
     connection::{AnswerBody, RequestBody, Written, configure},
     delay::Delay,
-    deprecated::with_tile_turns,
     open_files::room_for_connections,
     places::{Access, Place, Places},
     reads::{IsDownload, Reads},
@@ -65,24 +64,16 @@ const NO_STORE: HeaderValue = HeaderValue::from_static("no-store");
 pub struct ClientAddress(pub IpAddr);
 
 /// Serves HTTP on at most `max_connections` connections until `stop` changes.
-pub fn serve(
+pub async fn serve(
     listener: TcpListener,
     service: Router,
     max_connections: usize,
     stats: Arc<HttpStats>,
     stop: watch::Receiver<bool>,
-) -> BoxFuture<()> {
+) {
     // This router may have no writers for whom to keep connections.
     let reads = Reads::new(usize::MAX, stats.clone());
-    Box::pin(accept(
-        listener,
-        with_tile_turns(service).into(),
-        (),
-        room_for_connections(max_connections),
-        reads,
-        stats,
-        stop,
-    ))
+    accept(listener, service.into(), (), room_for_connections(max_connections), reads, stats, stop).await;
 }
 
 /// Work around every request. A layer of the router would cost several allocations for each.

@@ -23,61 +23,13 @@ pub trait Destination: Send + Sync {
     fn bodies(&self) -> &Bodies;
 
     /// Submits entries and returns an answer for each, also for those that could not be parsed. An outer error is
-    /// about the node or the council, not an entry.
+    /// about the node or the council, not an entry. `stamp` is the nonce of the stamp that a node may ask of strangers.
     fn submit(
         self: Arc<Self>,
         parsed: Vec<Result<EntryBytes, Problem>>,
         wait: Option<Wait>,
+        stamp: Option<u64>,
     ) -> BoxFuture<Result<Vec<Answer>, Problem>>;
-
-    /// Like [`submit`](Self::submit), with the nonce of the stamp that a node may ask of strangers.
-    fn submit_stamped(
-        self: Arc<Self>,
-        parsed: Vec<Result<EntryBytes, Problem>>,
-        wait: Option<Wait>,
-        stamp: Option<u64>,
-    ) -> BoxFuture<Result<Vec<Answer>, Problem>> {
-        let _ = stamp;
-        self.submit(parsed, wait)
-    }
-}
-
-/// The [`Destination`] of a member or a follower, which both accept stamps.
-#[doc(hidden)]
-pub trait NodeDestination: Send + Sync + 'static {
-    /// Returns the memory for the bodies of requests.
-    fn body_memory(&self) -> &Bodies;
-
-    /// Returns an answer for each entry. An outer error is about the node or the council, not an entry.
-    fn answers(
-        self: Arc<Self>,
-        parsed: Vec<Result<EntryBytes, Problem>>,
-        wait: Option<Wait>,
-        stamp: Option<u64>,
-    ) -> impl Future<Output = Result<Vec<Answer>, Problem>> + Send + 'static;
-}
-
-impl<T: NodeDestination> Destination for T {
-    fn bodies(&self) -> &Bodies {
-        self.body_memory()
-    }
-
-    fn submit(
-        self: Arc<Self>,
-        parsed: Vec<Result<EntryBytes, Problem>>,
-        wait: Option<Wait>,
-    ) -> BoxFuture<Result<Vec<Answer>, Problem>> {
-        self.submit_stamped(parsed, wait, None)
-    }
-
-    fn submit_stamped(
-        self: Arc<Self>,
-        parsed: Vec<Result<EntryBytes, Problem>>,
-        wait: Option<Wait>,
-        stamp: Option<u64>,
-    ) -> BoxFuture<Result<Vec<Answer>, Problem>> {
-        Box::pin(self.answers(parsed, wait, stamp))
-    }
 }
 
 /// Counters of the HTTP interface.
@@ -95,7 +47,6 @@ pub struct HttpStats {
 
 impl HttpStats {
     /// Counts a refused entry, and returns its answer.
-    #[doc(hidden)]
     pub fn refuse(&self, error: Problem) -> Answer {
         self.refused.fetch_add(1, Relaxed);
         Answer::Refused { error }
@@ -142,7 +93,7 @@ pub async fn submit_one(
         let SubmitOptions { wait, stamp } = options_of(&parts.uri)?;
         let (body, _room) = destination.bodies().read(&parts, body).await?;
         let entry = entry_of(&parts.headers, body).await?;
-        destination.submit_stamped(vec![Ok(EntryBytes(entry.encode().into()))], wait, stamp).await
+        destination.submit(vec![Ok(EntryBytes(entry.encode().into()))], wait, stamp).await
     };
     taken.await.map(single_response).into_response()
 }

@@ -9,7 +9,6 @@ mod comparison;
 mod config;
 mod council_proofs;
 mod deferred;
-mod deprecated;
 mod directory;
 mod error;
 mod follower;
@@ -56,8 +55,6 @@ pub use config::{
 };
 pub use config::{later::LaterSettings, read_settings};
 pub use council_proofs::add_council_proofs;
-#[expect(deprecated, reason = "existing applications call them")]
-pub use deprecated::{run, run_follower};
 pub use directory::council_files::policy_for_epoch;
 pub use directory::last_stop::{LastStop, Suspect};
 pub use directory::new_copy::NewCopy;

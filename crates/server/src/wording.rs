@@ -17,7 +17,6 @@ impl OwnerAnswer {
     }
 
     /// Returns true if the node doesn't know the request, as one of an older version may not.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_of_unknown_request(&self) -> bool {
         matches!(self, Self::Refused(reason) if reason.starts_with(NOT_A_REQUEST))

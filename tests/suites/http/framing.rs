@@ -2,7 +2,6 @@
 
 use std::io::{Read as _, Write as _};
 
-use jurat_http::RequestKind;
 use jurat_tests::Council;
 
 use crate::http::{ATTESTATIONS, WAIT, ana, raw};
@@ -32,29 +31,24 @@ fn answers(text: &str) -> Vec<Vec<String>> {
 fn answers_are_the_same_on_new_and_used_connections() {
     let (council, envelope) = (Council::start(), envelope(1));
     let chunked = format!("{:x}\r\n{envelope}\r\n0\r\n\r\n", envelope.len());
-    for (is_plain, status, request) in [
-        (true, "200", post(WAIT, "", &envelope)),
-        (true, "200", post(WAIT, "connection: Keep-Alive\r\ncontent-type: text/plain\r\n", &envelope)),
-        (true, "202", post(ATTESTATIONS, "", &envelope)),
-        (true, "400", post(WAIT, "", "")),
-        (true, "400", post(WAIT, "", "{\"é\":")),
-        (true, "4", post(WAIT, "", &envelope.replace("in-toto", "in-tutu"))),
-        (false, "200", post(WAIT, "Content-Type: Application/X-NDJSON; a=b\r\n", &envelope)),
-        (false, "200", post(WAIT, "Connection: keep-alive, close\r\n", &envelope)),
-        (false, "200", post(WAIT, "Transfer-Encoding: chunked\r\n", &chunked)),
-        (false, "200", post(WAIT, &"A: b\r\n".repeat(40), &envelope)),
-        (false, "200", post(WAIT, "", &format!("{envelope:9000}"))),
-        (false, "100", post(WAIT, "Expect: 100-continue\r\n", &envelope)),
-        (false, "400", post(WAIT, "Content-Length: 1\r\n", &envelope)),
-        (false, "400", post(WAIT, "", &envelope).replace("Length: ", "Length: +")),
-        (false, "400", post(WAIT, "Transfer-Encoding : chunked\r\n", &envelope)),
-        (false, "400", post(&format!("{WAIT}s"), "", &envelope)),
+    for (status, request) in [
+        ("200", post(WAIT, "", &envelope)),
+        ("200", post(WAIT, "connection: Keep-Alive\r\ncontent-type: text/plain\r\n", &envelope)),
+        ("202", post(ATTESTATIONS, "", &envelope)),
+        ("400", post(WAIT, "", "")),
+        ("400", post(WAIT, "", "{\"é\":")),
+        ("4", post(WAIT, "", &envelope.replace("in-toto", "in-tutu"))),
+        ("200", post(WAIT, "Content-Type: Application/X-NDJSON; a=b\r\n", &envelope)),
+        ("200", post(WAIT, "Connection: keep-alive, close\r\n", &envelope)),
+        ("200", post(WAIT, "Transfer-Encoding: chunked\r\n", &chunked)),
+        ("200", post(WAIT, &"A: b\r\n".repeat(40), &envelope)),
+        ("200", post(WAIT, "", &format!("{envelope:9000}"))),
+        ("100", post(WAIT, "Expect: 100-continue\r\n", &envelope)),
+        ("400", post(WAIT, "Content-Length: 1\r\n", &envelope)),
+        ("400", post(WAIT, "", &envelope).replace("Length: ", "Length: +")),
+        ("400", post(WAIT, "Transfer-Encoding : chunked\r\n", &envelope)),
+        ("400", post(&format!("{WAIT}s"), "", &envelope)),
     ] {
-        assert_eq!(
-            matches!(RequestKind::of(request.as_bytes()), RequestKind::Plain { .. }),
-            is_plain,
-            "{request}"
-        );
         let [with, without] = ["", OTHER].map(|first| {
             answers(&raw(council.http(0), [first, &request, &request, LAST].concat().as_bytes()))
         });

@@ -126,7 +126,6 @@ impl KeyShown {
     }
 
     /// Shows a report, whether it is a registry's or follows from proven records.
-    #[doc(hidden)]
     #[must_use]
     pub fn of_report(key: &KeyBytes, report: jurat_trust::KeyReport) -> Self {
         let (standing, revocation) = match report.standing {

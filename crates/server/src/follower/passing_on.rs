@@ -8,7 +8,7 @@ use jurat_api::{counts, log_json::ReceiptAnswer};
 use jurat_codec::EntryBytes;
 use jurat_crypto::Digest;
 use jurat_engine::verified;
-use jurat_http::{Answer, Bodies, NodeDestination, Problem, Wait, bad_signature, certified_by};
+use jurat_http::{Answer, Bodies, BoxFuture, Destination, Problem, Wait, bad_signature, certified_by};
 use jurat_log::{Checkpoint, Entry, Note, leaf_hash, refused_form};
 use tracing::error;
 
@@ -38,11 +38,22 @@ struct Sorted {
     operations: Vec<(Vec<u8>, Sent)>,
 }
 
-impl NodeDestination for Following {
-    fn body_memory(&self) -> &Bodies {
+impl Destination for Following {
+    fn bodies(&self) -> &Bodies {
         &self.bodies
     }
 
+    fn submit(
+        self: Arc<Self>,
+        parsed: Vec<Result<EntryBytes, Problem>>,
+        wait: Option<Wait>,
+        stamp: Option<u64>,
+    ) -> BoxFuture<Result<Vec<Answer>, Problem>> {
+        Box::pin(self.answers(parsed, wait, stamp))
+    }
+}
+
+impl Following {
     async fn answers(
         self: Arc<Self>,
         parsed: Vec<Result<EntryBytes, Problem>>,

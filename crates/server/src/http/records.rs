@@ -149,7 +149,7 @@ async fn take_records(
     let parsed =
         tokio::task::spawn_blocking(move || submitted.records.iter().map(|text| parse(text)).collect());
     let parsed = parsed.await.map_err(|error| Problem::internal(&error))?;
-    let records = intake.0.submit_stamped(parsed, None, stamp).await?;
+    let records = intake.0.submit(parsed, None, stamp).await?;
     let accepted = records.iter().filter(|answer| !matches!(answer, Answer::Refused { .. })).count();
     Ok(Taken { accepted, records })
 }

@@ -56,7 +56,6 @@ pub struct Peers<'a> {
 
 impl Peers<'_> {
     /// Returns the address under which a source is recorded. Its password stays in the private file of the sources.
-    #[doc(hidden)]
     #[must_use]
     pub fn address_of(source: &str) -> Option<Address> {
         let source = without_passwords(source);
