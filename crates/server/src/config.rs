@@ -1,7 +1,7 @@
 //! The configuration file of a node, and the files that it names.
 
+mod checks;
 mod error;
-pub(crate) mod later;
 mod sections;
 
 use std::{
@@ -9,10 +9,11 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use jurat_client::{key_file, outgoing::OutgoingConfig, url::check_peer};
+use jurat_client::{key_file, url::check_peer};
 use jurat_council::{CouncilHistory, Genesis, Member, MemberName, PeerAddress};
 use jurat_crypto::{NetworkId, SecretKey, Seed};
-use jurat_link::check_private;
+use jurat_engine::ReplicationMode;
+use jurat_link::{check_private, keep_private};
 use jurat_log::{Origin, Policy, decode_text, read_saved_text, restore_text};
 use serde::{Deserialize, Serialize};
 
@@ -20,8 +21,8 @@ use crate::directory::layout;
 pub use error::ConfigError;
 pub(crate) use sections::duration;
 pub use sections::{
-    BulletinConfig, HttpConfig, LogConfig, LogFormat, MailConfig, MirrorConfig, OwnerConfig, PeerConfig,
-    PublishConfig,
+    BulletinConfig, HttpConfig, LogConfig, LogFormat, MailConfig, MirrorConfig, OutgoingSettings,
+    OwnerConfig, PeerConfig, PublishConfig,
 };
 
 /// Contents of `node.toml`. Paths are relative to the directory that contains it.
@@ -51,6 +52,15 @@ pub struct Config {
     /// Directory of the copies of other logs.
     #[serde(default = "default_mirrors")]
     pub mirrors: PathBuf,
+    /// True if the data directory was created with the node, so that an empty one is never a first start.
+    #[serde(default)]
+    pub needs_data: bool,
+    /// True if the node needs a person while it lacks a recent backup or a writer.
+    #[serde(default)]
+    pub needs_backup: bool,
+    /// True if the node needs a person while it lacks a safeguard, such as an encrypted key.
+    #[serde(default)]
+    pub needs_safeguards: bool,
     /// Settings of the HTTP interface.
     pub http: HttpConfig,
     /// Settings of the links to the other members; absent on a follower.
@@ -64,7 +74,7 @@ pub struct Config {
     pub publish: Option<PublishConfig>,
     /// Settings for outgoing connections.
     #[serde(default)]
-    pub outgoing: OutgoingConfig,
+    pub outgoing: OutgoingSettings,
     /// Limits on the bulletins that are kept.
     #[serde(default)]
     pub bulletins: BulletinConfig,
@@ -129,7 +139,57 @@ impl Config {
     ///
     /// If the file sets `outgoing.private_only`, this process refuses all public addresses from then on.
     pub fn read(dir: &Path) -> Result<Self, ConfigError> {
-        read_settings(dir).map(|(config, _)| config)
+        let path = dir.join(layout::SETTINGS);
+        let mut config = Self::parse(&path)?;
+        if let Some(reason) = config.mistake() {
+            return Err(ConfigError::Kind { path, reason });
+        }
+        // It takes effect here, so that it also binds commands that work for the node.
+        if config.outgoing.private_only {
+            keep_private();
+        }
+        for (setting, _) in layout::named_files() {
+            if let Some(path) = setting.get(&config).map(|path| dir.join(path)) {
+                setting.set(&mut config, path);
+            }
+        }
+        Ok(config)
+    }
+
+    /// Reads a file of settings as it is written, without checks or effects.
+    pub(crate) fn parse(path: &Path) -> Result<Self, ConfigError> {
+        let text = read(path)?;
+        toml::from_str(&text).map_err(|error| {
+            let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or("");
+            let line = before.matches('\n').count() + 1;
+            ConfigError::Toml { path: path.into(), line, reason: error.message().replace('\n', ", ") }
+        })
+    }
+
+    /// Returns the value of `publish.synchronous`, if it is set.
+    pub(crate) fn synchronous(&self) -> Option<bool> {
+        self.publish.as_ref()?.synchronous
+    }
+
+    /// Returns true if `publish.synchronous` is in effect while the log is solo. With `http.checkpoint_policy` the copy
+    /// waits for the witnesses, so they can't also wait for the copy.
+    #[must_use]
+    pub fn is_synchronous(&self) -> bool {
+        self.synchronous() == Some(true) && self.http.checkpoint_policy.is_none()
+    }
+
+    /// Returns the way in which the log is replicated while it is solo, if it has a copy.
+    pub(crate) fn replication(&self) -> Option<ReplicationMode> {
+        self.publish.as_ref()?;
+        if self.is_synchronous() {
+            return Some(ReplicationMode::Synchronous);
+        }
+        if self.synchronous() == Some(true) {
+            tracing::warn!(
+                "publish.synchronous has no effect with http.checkpoint_policy: the copy stays asynchronous"
+            );
+        }
+        Some(ReplicationMode::Asynchronous)
     }
 
     /// Reads the genesis file.
@@ -290,24 +350,6 @@ impl Config {
     }
 }
 
-/// Like [`Config::read`], with the settings that it has no fields for.
-pub fn read_settings(dir: &Path) -> Result<(Config, later::LaterSettings), ConfigError> {
-    let path = dir.join(layout::SETTINGS);
-    let (mut config, later) = later::read_both(&path)?;
-    let kind = |reason| Err(ConfigError::Kind { path, reason });
-    match (&config.follow, &config.peer) {
-        (None, None) => return kind("[peer] is missing: where the other members reach this one"),
-        (Some(_), Some(_)) => return kind("a node that follows a log has no [peer]: remove one of the two"),
-        _ => {}
-    }
-    for (setting, _) in layout::named_files() {
-        if let Some(path) = setting.get(&config).map(|path| dir.join(path)) {
-            setting.set(&mut config, path);
-        }
-    }
-    Ok((config, later))
-}
-
 /// Returns true if a process can't listen on both addresses. Port 0 never conflicts, since the system chooses a
 /// free one.
 #[must_use]
@@ -338,4 +380,29 @@ fn read(path: &Path) -> Result<String, ConfigError> {
             .map_err(|error| std::io::Error::new(std::io::ErrorKind::InvalidData, error))
     });
     read.map_err(|error| ConfigError::Read { path: path.into(), error })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_message_for_a_misspelt_setting_lists_all_the_right_ones() {
+        let dir = tempfile::tempdir().unwrap();
+        for (section, settings) in [
+            ("", "name follow needs_data needs_backup needs_safeguards http log"),
+            ("[http]", "listen checkpoint_policy witness_interval"),
+            ("[peer]", "listen announce timeout"),
+            ("[publish]", "to keys synchronous"),
+            ("[outgoing]", "roots proxy private_only"),
+            ("[mail]", "effort file_mib guest without_log"),
+        ] {
+            std::fs::write(dir.path().join("node.toml"), format!("\n{section}\nmisspelt = 1")).unwrap();
+            let message = Config::read(dir.path()).unwrap_err().to_string();
+            assert!(message.contains("line 3: unknown field `misspelt`"), "{message}");
+            for setting in settings.split(' ') {
+                assert!(message.contains(&format!("`{setting}`")), "{setting}: {message}");
+            }
+        }
+    }
 }

@@ -34,7 +34,7 @@ pub(crate) use rules::Rules;
 
 use super::{
     Config, Listening, LogShown, MAX_MIRRORS, Outgoing, RunError,
-    config::later::LaterSettings,
+    config::duration,
     guest::{Contacts, Guest},
     http::{self, LogView},
     mirror::Mirrors,
@@ -81,9 +81,8 @@ pub(crate) struct Following {
 }
 
 /// Runs a follower or a guest until `stop` changes. Calls `ready` once it listens.
-pub(crate) async fn run_follower_with(
+pub(crate) async fn run_follower(
     config: Config,
-    later: LaterSettings,
     record: Option<LastRun>,
     seed: Seed,
     stop: watch::Receiver<bool>,
@@ -91,7 +90,7 @@ pub(crate) async fn run_follower_with(
 ) -> Result<(), RunError> {
     crate::directory::restored::Restored::check(&config)?;
     config.check_private()?;
-    let outgoing = Outgoing::new(&config.outgoing, config.mirror.timeout())?;
+    let outgoing = Outgoing::new(&config.outgoing.of_client(), config.mirror.timeout())?;
     reach_proxy(&config.outgoing).await?;
     let place = Place::of(&config, &outgoing)?;
     let followed_log = config.followed().ok().flatten();
@@ -115,17 +114,22 @@ pub(crate) async fn run_follower_with(
     ));
 
     let store = open_log(&dir, || tell_conversion(dir.path()))?;
-    let directory = OwnDirectory::new(&config, &later, record.as_ref());
+    let directory = OwnDirectory::new(&config, record.as_ref());
     let visitors = http::VisitorFilter::new(&config, record.as_ref(), listening.http);
     let _record = record.and_then(|record| record.keep(listening.http, &config.data));
     let reader = store.reader();
     let rules = Rules::new(&log, &mirrors).map_err(RunError::Stopped)?;
     let witness = follower_witness(&origin, &config.name, &seed).map_err(RunError::Stopped)?;
     let followed_log = WitnessedLog::Followed(origin.clone(), rules.first_keys().into(), reader.clone());
-    let patience = crate::config::duration(config.http.receipt_timeout.max(1));
+    let patience = duration(config.http.receipt_timeout.max(1));
     let witnessed = Witnessed::open(&config, &origin, &reader, rules.cosigners())?;
-    let outside =
-        OutsideWitnesses::new(&witnessed, reader.clone(), outgoing.clone(), None, later.witness_interval());
+    let outside = OutsideWitnesses::new(
+        &witnessed,
+        reader.clone(),
+        outgoing.clone(),
+        None,
+        duration(config.http.witness_interval),
+    );
     let photos = PhotoLists::new(reader.clone(), &config.data);
     let publisher = place.map(|place| {
         Publisher::new(
@@ -173,13 +177,14 @@ pub(crate) async fn run_follower_with(
     let publisher_thread = publisher.map(|publisher| publisher.start(stopped.clone())).transpose()?;
     last_stop::clear(&config);
     let news = mirrors.news();
-    let guest = later.guest.then(|| {
-        Guest::start((&config, &later), (&dir, &seed), following.clone(), outgoing, stopped.clone())
-    });
+    let guest = config
+        .mail
+        .guest
+        .then(|| Guest::start(&config, (&dir, &seed), following.clone(), outgoing, stopped.clone()));
     let mut tasks: JoinSet<_> = guest.transpose()?.into_iter().collect();
     let (data_watch, mut stop) = DataWatch::start(&config.data, stop)?;
     let mirror_task: JoinSet<_> =
-        (!later.without_log).then(|| mirrors.run(stopped.clone())).into_iter().collect();
+        (!config.mail.without_log).then(|| mirrors.run(stopped.clone())).into_iter().collect();
     let outside_task = tokio::spawn(OutsideWitnesses::run(outside, stopped.clone()));
     let copying = keep_copying(Copy::new(following.clone(), store)?, news, stopped.clone());
     tasks.spawn(copying);
@@ -224,7 +229,7 @@ pub fn check_follower_with_key(config: &Config, seed: &Seed) -> Result<String, R
 fn check_files(config: &Config, seed: Option<&Seed>) -> Result<String, RunError> {
     crate::directory::restored::Restored::check(config)?;
     config.check_private()?;
-    let outgoing = Outgoing::new(&config.outgoing, config.mirror.timeout())?;
+    let outgoing = Outgoing::new(&config.outgoing.of_client(), config.mirror.timeout())?;
     Place::of(config, &outgoing)?;
     let mirrors = Mirrors::new(config.mirrors.clone(), &config.mirror, outgoing);
     config.checkpoint_policy()?;

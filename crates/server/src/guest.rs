@@ -21,7 +21,7 @@ use tokio::{
 use crate::{
     Config, RunError,
     bulletins::{Bulletins, OwnerAccess, Standing, gaps::GapMark},
-    config::{duration, later::LaterSettings},
+    config::duration,
     follower::Following,
 };
 pub(crate) use contacts::Contacts;
@@ -48,7 +48,7 @@ pub(crate) struct Guest {
 impl Guest {
     /// Starts mail and gates. The returned future runs them until `stop` changes or the disk fails.
     pub(crate) fn start(
-        (config, later): (&Config, &LaterSettings),
+        config: &Config,
         (dir, seed): (&DataDir, &Seed),
         following: Arc<Following>,
         outgoing: Outgoing,
@@ -62,7 +62,7 @@ impl Guest {
             following,
             history,
             clock: Clock::start(),
-            has_log: !later.without_log,
+            has_log: !config.mail.without_log,
             failure: watch::Sender::default(),
             key: seed.signing_key(KeyUse::Link),
             outgoing,

@@ -51,9 +51,8 @@ pub use bulletins::{
 };
 pub use config::{
     BulletinConfig, Config, ConfigError, HttpConfig, LogConfig, LogFormat, MailConfig, MirrorConfig,
-    NodeFiles, OwnerConfig, PeerConfig, PublishConfig, share_port,
+    NodeFiles, OutgoingSettings, OwnerConfig, PeerConfig, PublishConfig, share_port,
 };
-pub use config::{later::LaterSettings, read_settings};
 pub use council_proofs::add_council_proofs;
 pub use directory::council_files::policy_for_epoch;
 pub use directory::last_stop::{LastStop, Suspect};
@@ -74,7 +73,7 @@ pub use http::metrics::DROPPED_LOG_LINES;
 pub use invitations::CallOff;
 use jurat_client::outgoing::Outgoing;
 pub use losses::{Loss, losses};
-pub use member::run_with;
+pub use member::run_member;
 pub use mirror::{Getter, LogShown, MAX_MIRRORS, Peers as LogPeers, PeersError, Source, SourceError};
 pub use mirror_server::{serve_mirrors, sync_mirrors};
 pub use on_disk::is_unused;
@@ -82,8 +81,8 @@ pub use on_disk::{OnDisk, check, examine};
 pub use pages::policies_of;
 pub use pages::{PageSettings, PinnedAttestor, PinnedFederation, PinnedKey};
 pub use problems::{
-    Position, RETRACTION, Safeguards, Upkeep, backup_command, complete_problem, completed, free_federation,
-    problem_of_copy_disk, problem_of_disk, problems_of_registry, registration_of,
+    Needs, Position, RETRACTION, Safeguards, Upkeep, backup_command, complete_problem, completed,
+    free_federation, problem_of_copy_disk, problem_of_disk, problems_of_registry, registration_of,
 };
 pub use publisher::{
     BETTER_STORES, BucketReader, BucketTrial, CopyReport, WITHHOLDING_CHECK, WITHOUT_CONDITIONS, audit_copy,

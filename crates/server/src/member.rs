@@ -14,7 +14,7 @@ use tracing::info;
 use crate::{
     Config, Listening, NodeFiles, RunError,
     bulletins::{Bulletins, OwnerAccess, Standing},
-    config::later::LaterSettings,
+    config::duration,
     directory::{
         council_files,
         data_watch::DataWatch,
@@ -37,9 +37,8 @@ use crate::{
 };
 
 /// Runs a member until `stop` changes. Calls `ready` once it listens. `record` tells commands where its files are.
-pub async fn run_with(
+pub async fn run_member(
     config: Config,
-    later: LaterSettings,
     record: Option<LastRun>,
     files: NodeFiles,
     stop: watch::Receiver<bool>,
@@ -49,7 +48,7 @@ pub async fn run_with(
     crate::directory::restored::Restored::check(&config)?;
     last_stop::check(&config)?;
     config.check_private()?;
-    let outgoing = Outgoing::new(&config.outgoing, config.mirror.timeout())?;
+    let outgoing = Outgoing::new(&config.outgoing.of_client(), config.mirror.timeout())?;
     let dialer = reach_proxy(&config.outgoing).await?;
     let place = Place::of(&config, &outgoing)?;
     // Before touching the disk, check that the data belongs to this node and that the node can be reached.
@@ -84,7 +83,7 @@ pub async fn run_with(
     tell_losses(&config);
     let owner_access = OwnerAccess::bind(&config)?;
     tell_conversion(&config.data);
-    let (mut core, journal) = recover(&dir, &config, &files, later.limits(), &clock)?;
+    let (mut core, journal) = recover(&dir, &config, &files, links.limits(), &clock)?;
     let call_off = CallOff::of(&config);
     call_off.read()?.into_iter().for_each(|time| core.call_off(time));
     // Web servers and disk monitors are pointed at this directory, and a closed log may stay empty for long.
@@ -94,7 +93,7 @@ pub async fn run_with(
     if is_solo && record.as_ref().is_some_and(|record| record.has_moved_copy(&config)) {
         LastBackup::of(&config).outdate();
     }
-    let directory = OwnDirectory::new(&config, &later, record.as_ref());
+    let directory = OwnDirectory::new(&config, record.as_ref());
     let visitors = http::VisitorFilter::new(&config, record.as_ref(), listening.http);
     let record = record.map(|record| record.with_size(&files, core.view().certified.value()));
     let record = record.and_then(|record| record.keep(listening.http, &config.data));
@@ -108,7 +107,7 @@ pub async fn run_with(
         addresses,
         announced,
         dialer,
-        replication: later.replication(&config),
+        replication: config.replication(),
     };
     let last_date = core.position().signed.map(|(_, _, date)| date);
     let engine = Engine::start(core, journal, &dir, setup)?;
@@ -133,8 +132,13 @@ pub async fn run_with(
     let witnessed = Witnessed::open(&config, genesis.origin(), &reader, &cosigners)?;
     let plain_signer = Arc::new(PlainSigner::new(own.log.name().clone(), &seed));
     let signer = Some(plain_signer.clone());
-    let outside =
-        OutsideWitnesses::new(&witnessed, reader.clone(), outgoing.clone(), signer, later.witness_interval());
+    let outside = OutsideWitnesses::new(
+        &witnessed,
+        reader.clone(),
+        outgoing.clone(),
+        signer,
+        duration(config.http.witness_interval),
+    );
     let photos = PhotoLists::new(reader.clone(), &config.data);
     let publisher = place.map(|place| {
         let rollback = last_date.map(|journaled| RollbackCheck {
@@ -143,13 +147,13 @@ pub async fn run_with(
             bulletins: bulletins.clone(),
         });
         Publisher::new(place, &config, reader.clone(), cosigners, witnessed.clone(), photos.clone())
-            .replicating(member.replication.clone(), &later, rollback)
+            .replicating(member.replication.clone(), config.synchronous(), rollback)
     });
     let publishing = publisher.as_ref().map(Publisher::progress);
     let mirrors = Mirrors::new(config.mirrors.clone(), &config.mirror, outgoing);
     let timeouts = Timeouts {
-        receipt: crate::config::duration(config.http.receipt_timeout),
-        no_quorum: crate::config::duration(config.http.no_quorum_timeout),
+        receipt: duration(config.http.receipt_timeout),
+        no_quorum: duration(config.http.no_quorum_timeout),
     };
     let council = Arc::new(OwnCouncil::new(member.clone(), timeouts, stats.clone()));
     let operations = council.operations();

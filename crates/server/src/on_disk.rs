@@ -200,7 +200,7 @@ fn check_on(
     config.check_ports()?;
     config.owner_listen()?;
     config.check_private()?;
-    Place::of(config, &Outgoing::new(&config.outgoing, config.mirror.timeout())?)?;
+    Place::of(config, &Outgoing::new(&config.outgoing.of_client(), config.mirror.timeout())?)?;
     if is_unused(&config.data) {
         if config.data.exists() || config.data_aside(files.genesis.network()).exists() {
             open_data(Arc::new(ScratchFs::default()), config, files)?;

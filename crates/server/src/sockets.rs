@@ -2,10 +2,10 @@
 
 use std::{net::SocketAddr, time::Duration};
 
-use jurat_client::outgoing::{Dialer, OutgoingConfig};
+use jurat_client::outgoing::Dialer;
 use tokio::net::{TcpListener, TcpSocket};
 
-use crate::RunError;
+use crate::{OutgoingSettings, RunError};
 
 /// The addresses on which a running node listens.
 #[derive(Debug, Clone, Copy)]
@@ -42,7 +42,7 @@ pub(crate) fn local_address(listener: &TcpListener) -> Result<SocketAddr, RunErr
 const PROXY_PATIENCE: Duration = Duration::from_secs(5);
 
 /// Creates the dialer for outgoing connections. Fails if a proxy is configured and does not answer.
-pub(crate) async fn reach_proxy(config: &OutgoingConfig) -> Result<Dialer, RunError> {
+pub(crate) async fn reach_proxy(config: &OutgoingSettings) -> Result<Dialer, RunError> {
     let dialer = Dialer::new(config.proxy);
     let checked = tokio::time::timeout(PROXY_PATIENCE, dialer.check()).await;
     let failed = |reason: String| {

@@ -14,11 +14,9 @@ use tracing::warn;
 
 use crate::{
     Config, ConfigError, Listening, NodeFiles, RunError,
-    bulletins::files::limit_files,
-    config::{later::LaterSettings, read_settings},
     directory::{former_data::check_latest_data, last_run::LastRun},
-    follower::run_follower_with,
-    member::run_with,
+    follower::run_follower,
+    member::run_member,
     on_disk::is_unused,
 };
 
@@ -26,8 +24,7 @@ use crate::{
 /// the node listens. `passphrase` decrypts the node's key, if that is encrypted.
 ///
 /// All of `node.toml` applies except `[log]`: the node logs through your application's `tracing` subscriber. The
-/// `JURAT_` variables that stand for flags are not read. `mail.file_mib` and `outgoing.private_only` apply to the
-/// whole process.
+/// `JURAT_` variables that stand for flags are not read. `outgoing.private_only` applies to the whole process.
 pub async fn run_dir(
     dir: impl AsRef<Path>,
     passphrase: Option<&[u8]>,
@@ -35,8 +32,8 @@ pub async fn run_dir(
     ready: impl FnOnce(Listening),
 ) -> Result<(), RunError> {
     let dir = dir.as_ref();
-    let (config, later) = read_settings(dir)?;
-    let startup = Startup::new(dir, &config, config.clone(), later)?;
+    let config = Config::read(dir)?;
+    let startup = Startup::new(dir, &config, config.clone())?;
     let role = startup.unlock(passphrase)?;
     startup.run(role, stop, ready).await
 }
@@ -46,7 +43,6 @@ pub async fn run_dir(
 pub struct Startup {
     dir: PathBuf,
     config: Config,
-    later: LaterSettings,
     record: LastRun,
 }
 
@@ -60,14 +56,11 @@ pub enum Role {
 
 impl Startup {
     /// Checks that the node may start on its data. `written` is `node.toml`, and `config` has the overrides too.
-    pub fn new(dir: &Path, written: &Config, config: Config, later: LaterSettings) -> Result<Self, RunError> {
+    pub fn new(dir: &Path, written: &Config, config: Config) -> Result<Self, RunError> {
         let record = LastRun::new(dir, written, &config)
             .map_err(|error| ConfigError::Read { path: dir.into(), error })?;
-        later.check_data(dir, &config)?;
-        if let Some(mib) = later.file_mib {
-            limit_files(mib);
-        }
-        Ok(Self { dir: dir.into(), config, later, record })
+        config.check_data(dir)?;
+        Ok(Self { dir: dir.into(), config, record })
     }
 
     /// Reads the node's key, and a member's genesis and history. Refuses a solo log's outdated data, and logs the
@@ -83,7 +76,7 @@ impl Startup {
                     .map_or(files.genesis.members().len(), |known| known.council().size())
                     == 1
                 {
-                    self.later.check_synchronous(&self.dir, &self.config)?;
+                    self.config.check_synchronous(&self.dir)?;
                 }
                 check_latest_data(&self.dir, &self.config, &files)?;
                 Role::Member(Box::new(files))
@@ -100,19 +93,17 @@ impl Startup {
         stop: watch::Receiver<bool>,
         ready: impl FnOnce(Listening),
     ) -> Result<(), RunError> {
-        let Self { dir, config, later, record } = self;
+        let Self { dir, config, record } = self;
         match role {
-            Role::Follower(seed) => {
-                Box::pin(run_follower_with(config, later, Some(record), seed, stop, ready)).await
-            }
+            Role::Follower(seed) => Box::pin(run_follower(config, Some(record), seed, stop, ready)).await,
             Role::Member(files) => {
                 // The node's directory may be read-only, which is no reason to stop.
-                if later.needs_data
+                if config.needs_data
                     && let Err(error) = move_new_data(&dir, &config, &files)
                 {
                     warn!(%error, "a start without this log's data would not be noticed");
                 }
-                Box::pin(run_with(config, later, Some(record), *files, stop, ready)).await
+                Box::pin(run_member(config, Some(record), *files, stop, ready)).await
             }
         }
     }

@@ -132,7 +132,7 @@ impl OutgoingArguments {
     fn client(&self, dir: &Path, config: &MirrorConfig) -> Result<Outgoing, Failure> {
         let mut outgoing = OutgoingConfig::default();
         if NodeDir::exists(dir) {
-            outgoing = NodeDir::in_force(dir)?.config.outgoing;
+            outgoing = NodeDir::in_force(dir)?.config.outgoing.of_client();
         }
         if self.roots.is_some() {
             outgoing.roots.clone_from(&self.roots);

@@ -172,14 +172,14 @@ fn of_node(arguments: &Arguments) -> Result<Vec<Finding>, Failure> {
     NodeDir::as_written(&arguments.dir)?.with_variables()?;
     let mut node = NodeDir::in_force(&arguments.dir)?;
     node.config.outgoing.proxy = arguments.outgoing_proxy.or(node.config.outgoing.proxy);
-    let NodeDir { config, later, .. } = &node;
+    let config = &node.config;
     let passphrase = arguments.passphrase.read_for(&config.key)?;
     let mut findings = checks::all(&node, passphrase.as_ref().map(|passphrase| passphrase.as_slice()))?;
     findings.extend(reports::mail(&arguments.dir, &findings));
     findings.extend(safeguards::findings(&node, &findings));
     findings.extend(addresses::findings(&node));
 
-    if let Err(error) = later.check_data(&arguments.dir, config) {
+    if let Err(error) = config.check_data(&arguments.dir) {
         for finding in
             findings.iter_mut().filter(|finding| finding.check == "data" && finding.verdict == Verdict::Ok)
         {

@@ -72,8 +72,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
 
 fn start(arguments: &Arguments, dir: &Path) -> Result<(), Failure> {
     let written = NodeDir::as_written(&arguments.dir)?;
-    let NodeDir { config, mut later, .. } = written.clone().with(&arguments.overrides)?;
-    later.file_mib = arguments.overrides.mail_file_mib.or(later.file_mib);
+    let config = written.clone().with(&arguments.overrides)?.config;
     if arguments.overrides.outgoing_private_only {
         jurat_link::keep_private();
     }
@@ -81,8 +80,7 @@ fn start(arguments: &Arguments, dir: &Path) -> Result<(), Failure> {
         jurat_crypto::turn_off_vector_arithmetic();
     }
 
-    let startup =
-        Startup::new(&arguments.dir, &written.config, config.clone(), later).map_err(Failure::local)?;
+    let startup = Startup::new(&arguments.dir, &written.config, config.clone()).map_err(Failure::local)?;
     let passphrase = arguments.passphrase.read_for(&config.key)?;
     start_logging(&config.log, dir)?;
     warn_of_unread_list(&written.config, &config);

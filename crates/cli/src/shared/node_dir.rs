@@ -12,7 +12,7 @@ use std::{
 use jurat_api::status_json::Status;
 use jurat_council::CouncilHistory;
 use jurat_crypto::{KeyUse, VerifyingKey};
-use jurat_server::{Config, LastRun, LaterSettings, Position, Restored, Safeguards, layout};
+use jurat_server::{Config, LastRun, Needs, Position, Restored, Safeguards, layout};
 use jurat_store::{DataDir, ScratchFs, StdFs, Vfs as _};
 use jurat_text::names;
 
@@ -34,7 +34,6 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 pub(crate) struct NodeDir {
     pub(crate) path: PathBuf,
     pub(crate) config: Config,
-    pub(crate) later: LaterSettings,
 }
 
 impl NodeDir {
@@ -46,8 +45,8 @@ impl NodeDir {
     /// Reads `node.toml` alone.
     #[expect(clippy::disallowed_methods, reason = "all other ways to open a directory build on this one")]
     pub(crate) fn as_written(path: &Path) -> Result<Self, Failure> {
-        let (config, later) = jurat_server::read_settings(path).map_err(Failure::local)?;
-        Ok(Self { path: path.into(), config, later })
+        let config = Config::read(path).map_err(Failure::local)?;
+        Ok(Self { path: path.into(), config })
     }
 
     /// Opens a node to which this shell's variables may not belong, such as a source or a successor.
@@ -175,7 +174,7 @@ impl NodeDir {
     /// Returns the node's safeguards, if it has a position.
     pub(crate) fn safeguards(&self) -> Option<Safeguards<'_>> {
         let position = self.position()?;
-        Some(Safeguards { dir: &self.path, config: &self.config, later: self.later.clone(), position })
+        Some(Safeguards { dir: &self.path, config: &self.config, needs: Needs::of(&self.config), position })
     }
 
     /// Returns the path of one of the node's files, or `None` if its setting is absent.

@@ -195,9 +195,9 @@ fn request_with<R: Serialize>(
     node: &NodeDir,
     request: &R,
 ) -> Result<(BufReader<impl Read + Write + use<R>>, Unreachable), Failure> {
-    let NodeDir { path: dir, config, later } = node;
+    let NodeDir { path: dir, config } = node;
     // A follower has no socket for its owner, unless it is a guest.
-    if !later.guest {
+    if !config.mail.guest {
         config.links().map_err(Failure::local)?;
     }
     let socket = owner_socket(&config.data);

@@ -12,10 +12,7 @@ use std::{
     fs::{self, File, OpenOptions},
     io::{self, Read as _, Seek as _, SeekFrom, Write as _},
     path::{Path, PathBuf},
-    sync::{
-        Mutex, MutexGuard, PoisonError,
-        atomic::{AtomicU64, Ordering::Relaxed},
-    },
+    sync::{Mutex, MutexGuard, PoisonError},
 };
 
 use jurat_crypto::{Digest, SigningKey, VerifyingKey};
@@ -26,8 +23,6 @@ use super::owner::{make_private_dir, private_dir};
 pub use content::FileContent;
 pub(super) use content::{Intake, Staged};
 
-/// Maximum size of a file, in bytes. It belongs to the process, since a new field in the configuration would break programs.
-static MAX_FILE: AtomicU64 = AtomicU64::new(100 << 20);
 /// Maximum number of chunks that are read or appended at once. A growing file is synced at each multiple of it.
 pub const MAX_CHUNKS_AT_ONCE: u32 = 32;
 /// Space that files leave free for the log and for words, in bytes. On a small disk it is a tenth.
@@ -79,11 +74,6 @@ pub struct Files {
     refused: Mutex<BTreeMap<&'static str, u64>>,
 }
 
-/// Sets the maximum size of a file, in MiB, for the nodes that this process starts.
-pub(crate) fn limit_files(mib: std::num::NonZeroU32) {
-    MAX_FILE.store(u64::from(mib.get()) << 20, Relaxed);
-}
-
 /// Returns the directory of the sealed files in a data directory.
 #[must_use]
 pub fn files_dir(data: &Path) -> PathBuf {
@@ -91,14 +81,14 @@ pub fn files_dir(data: &Path) -> PathBuf {
 }
 
 impl Files {
-    /// Opens the files of a data directory, and removes what a crash has left.
-    pub(super) fn open(data: &Path, key: &SigningKey, now: u32) -> io::Result<Self> {
+    /// Opens the files of a data directory, and removes what a crash has left. `max_file` is in bytes.
+    pub(super) fn open(data: &Path, key: &SigningKey, max_file: u64, now: u32) -> io::Result<Self> {
         let own = key.verifying_key();
         let files = Self {
             dir: files_dir(data),
             own,
             seal: SecretSeal::new(key),
-            shelf: Shelf::new(&own, MAX_FILE.load(Relaxed)).into(),
+            shelf: Shelf::new(&own, max_file).into(),
             refused: Mutex::default(),
         };
         make_private_dir(&files.dir)?;

@@ -89,7 +89,8 @@ impl Bulletins {
         restore_mail(&mut exchange, &store, storage_keys.read(now).map_err(unusable)?, &mark, &clock)?;
         info!(bulletins = restored, "bulletins are back");
 
-        let files = Arc::new(Files::open(dir.path(), &key, now).map_err(unusable)?);
+        let max_file = u64::from(mail.file_mib.get()) << 20;
+        let files = Arc::new(Files::open(dir.path(), &key, max_file, now).map_err(unusable)?);
         if standing.guest().is_some() {
             files.work_as_guest();
         }

@@ -1,11 +1,16 @@
 //! The sections of `node.toml`, with their defaults.
 
-use std::{collections::BTreeMap, net::SocketAddr, path::PathBuf, time::Duration};
+use std::{collections::BTreeMap, net::SocketAddr, num::NonZeroU32, path::PathBuf, time::Duration};
 
 use jurat_bulletin::BoardLimits;
+use jurat_client::outgoing::OutgoingConfig;
 use jurat_council::PeerAddress;
 use jurat_exchange::{MAX_UNREAD_MESSAGES, READ_LIFE};
+use jurat_member::Limits;
 use serde::{Deserialize, Serialize};
+
+/// Default for the maximum size of a file in a message, post or answer, in MiB.
+const FILE_MIB: u32 = 100;
 
 /// Settings of the HTTP interface.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,6 +35,9 @@ pub struct HttpConfig {
     /// to cosign it.
     #[serde(default)]
     pub checkpoint_policy: Option<PathBuf>,
+    /// Average time between two requests to an outside witness, in seconds.
+    #[serde(default = "default_witness_interval")]
+    pub witness_interval: u64,
 }
 
 /// Settings of the links to the other members.
@@ -45,6 +53,17 @@ pub struct PeerConfig {
     /// configuration.
     #[serde(default)]
     pub announce: Option<PeerAddress>,
+    /// Time within which the primary must order some waiting entry, in seconds.
+    #[serde(default)]
+    pub timeout: Option<u64>,
+}
+
+impl PeerConfig {
+    /// Returns the limits and intervals of a member.
+    pub(crate) fn limits(&self) -> Limits {
+        let usual = Limits::default();
+        self.timeout.map_or(usual, |seconds| usual.with_timeout(seconds.saturating_mul(1_000)))
+    }
 }
 
 /// Settings for mirroring other logs.
@@ -93,6 +112,29 @@ pub struct PublishConfig {
     /// File with the store's keys; if absent, they are taken from the environment.
     #[serde(default)]
     pub keys: Option<PathBuf>,
+    /// True if a solo log's signatures wait for its published copy. With either value, a missing copy is an error.
+    #[serde(default)]
+    pub synchronous: Option<bool>,
+}
+
+/// Settings for outgoing connections.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct OutgoingSettings {
+    /// File of root certificates (PEM) to trust for `https`, in addition to those of the machine.
+    pub roots: Option<PathBuf>,
+    /// A SOCKS5 proxy for all outgoing connections, including those to members.
+    pub proxy: Option<SocketAddr>,
+    /// True if the process uses only onion, Reticulum and loopback addresses.
+    pub private_only: bool,
+}
+
+impl OutgoingSettings {
+    /// Returns the settings of an HTTP client.
+    #[must_use]
+    pub fn of_client(&self) -> OutgoingConfig {
+        OutgoingConfig { roots: self.roots.clone(), proxy: self.proxy }
+    }
 }
 
 /// Limits on the bulletins that are kept. Further bulletins are refused, and the price rises before that.
@@ -136,12 +178,26 @@ pub struct MailConfig {
     pub keep_read_days: u32,
     /// True to tell members when their messages were read.
     pub read_receipts: bool,
+    /// Maximum size of a file in a message, post or answer, in MiB.
+    pub file_mib: NonZeroU32,
+    /// True if a follower has mail and gates.
+    pub guest: bool,
+    /// True if a guest does not copy the log, and so has no gates.
+    pub without_log: bool,
 }
 
 impl Default for MailConfig {
     fn default() -> Self {
         let keep_read_days = READ_LIFE / (24 * 3600);
-        Self { from_anybody: MAX_UNREAD_MESSAGES, effort: None, keep_read_days, read_receipts: false }
+        Self {
+            from_anybody: MAX_UNREAD_MESSAGES,
+            effort: None,
+            keep_read_days,
+            read_receipts: false,
+            file_mib: const { NonZeroU32::new(FILE_MIB).unwrap() },
+            guest: false,
+            without_log: false,
+        }
     }
 }
 
@@ -197,6 +253,11 @@ const fn default_publish_interval() -> u64 {
 
 fn default_publish_region() -> String {
     "us-east-1".into()
+}
+
+/// Four members then stay below one request a second.
+const fn default_witness_interval() -> u64 {
+    5
 }
 
 const fn default_connections() -> usize {

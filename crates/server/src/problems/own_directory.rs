@@ -4,31 +4,35 @@ use std::path::PathBuf;
 
 use jurat_api::NodeStatus;
 
-use super::{Position, Safeguards, complete_problem, completed};
-use crate::{Config, config::later::LaterSettings, directory::last_run::LastRun};
+use super::{Needs, Position, Safeguards, complete_problem, completed};
+use crate::{
+    Config,
+    directory::{last_run::LastRun, layout::SETTINGS},
+};
 
 /// A running node's directory, with the settings of its start.
 pub(crate) struct OwnDirectory {
     path: PathBuf,
     config: Config,
-    later: LaterSettings,
     /// True if the node's public advice may name the directory.
     is_public: bool,
 }
 
 impl OwnDirectory {
     /// Describes the directory of a node that is starting. An application may run one without a `record`.
-    pub(crate) fn new(config: &Config, later: &LaterSettings, record: Option<&LastRun>) -> Self {
+    pub(crate) fn new(config: &Config, record: Option<&LastRun>) -> Self {
         let path = record.map(LastRun::dir);
         let is_public = path.is_some() && !config.hides_location();
         let path = path.map_or_else(|| config.council.with_file_name(""), PathBuf::from);
-        Self { path, config: config.clone(), later: later.clone(), is_public }
+        Self { path, config: config.clone(), is_public }
     }
 
     /// Returns the node's safeguards, with those required that its settings require at present.
     pub(crate) fn safeguards(&self, position: Position) -> Safeguards<'_> {
-        let later = self.later.with_present_needs(&self.path);
-        Safeguards { dir: &self.path, config: &self.config, later, position }
+        // An edit needs no restart, and an unreadable file changes nothing.
+        let present = Config::parse(&self.path.join(SETTINGS));
+        let needs = Needs::of(present.as_ref().unwrap_or(&self.config));
+        Safeguards { dir: &self.path, config: &self.config, needs, position }
     }
 
     /// Completes the commands in a status.

@@ -28,7 +28,6 @@ pub use self::backups::backup_command;
 use super::problem_of_copy_disk;
 use crate::{
     Config,
-    config::later::LaterSettings,
     directory::{layout::UNCONDITIONAL, service::is_same_disk},
     publisher::{BETTER_STORES, WITHOUT_CONDITIONS},
 };
@@ -68,6 +67,21 @@ impl Position {
     }
 }
 
+/// The safeguards without which a node needs a person.
+#[derive(Debug, Clone, Copy)]
+pub struct Needs {
+    backup: bool,
+    safeguards: bool,
+}
+
+impl Needs {
+    /// Returns those that the settings require.
+    #[must_use]
+    pub const fn of(config: &Config) -> Self {
+        Self { backup: config.needs_backup, safeguards: config.needs_safeguards }
+    }
+}
+
 /// The facts that decide which safeguards a node should have. The advice says `DIR` for its directory.
 #[derive(Debug)]
 pub struct Safeguards<'a> {
@@ -75,8 +89,8 @@ pub struct Safeguards<'a> {
     pub dir: &'a Path,
     /// Its settings.
     pub config: &'a Config,
-    /// Its further settings, which say what is required.
-    pub later: LaterSettings,
+    /// The safeguards that it requires.
+    pub needs: Needs,
     /// Its relation to the log.
     pub position: Position,
 }
@@ -129,7 +143,7 @@ impl Safeguards<'_> {
     /// Returns the urgency of what a log for the public can't do without: its backups and its writers.
     #[must_use]
     pub const fn urgency(&self) -> Urgency {
-        if self.later.needs_backup || self.later.needs_safeguards { Warning } else { Note }
+        if self.needs.backup || self.needs.safeguards { Warning } else { Note }
     }
 
     /// Returns the name of a check, given the one that it has in a council.
@@ -142,7 +156,7 @@ impl Safeguards<'_> {
         if !key.is_file() || key_file::is_sealed(key) {
             return None;
         }
-        let urgency = if self.later.needs_safeguards { Warning } else { Note };
+        let urgency = if self.needs.safeguards { Warning } else { Note };
         Some(urgency.of(
             self.check("key"),
             "the node's key is not encrypted, so a stolen disk or backup can act as this node",
@@ -154,7 +168,7 @@ impl Safeguards<'_> {
     }
 
     fn published_copy(&self) -> Vec<Trouble> {
-        let Self { config, later, .. } = self;
+        let config = self.config;
         let mut notes = Vec::new();
         let mut note = |found: &str, advice: &str| notes.push(Note.of(SOLO_LOG, found, advice));
 
@@ -166,11 +180,11 @@ impl Safeguards<'_> {
             }
             Some(_) => {}
         }
-        if later.is_synchronous(config) && config.data.join(UNCONDITIONAL).exists() {
+        if config.is_synchronous() && config.data.join(UNCONDITIONAL).exists() {
             note(WITHOUT_CONDITIONS, BETTER_STORES);
         }
-        let is_wanted = later.synchronous == Some(true);
-        if is_wanted && !later.is_synchronous(config) {
+        let is_wanted = config.synchronous() == Some(true);
+        if is_wanted && !config.is_synchronous() {
             note(
                 "it can't start with both publish.synchronous and http.checkpoint_policy",
                 "remove the policy, or set 'synchronous = false': docs/recovery.md, \"What you can lose\"",

@@ -21,7 +21,7 @@ pub(super) struct Offline {
 impl Offline {
     /// Returns `None` if the node doesn't publish.
     pub(super) fn of(config: &Config) -> Result<Option<(Place, Self)>, RunError> {
-        let outgoing = Outgoing::new(&config.outgoing, config.mirror.timeout())?;
+        let outgoing = Outgoing::new(&config.outgoing.of_client(), config.mirror.timeout())?;
         let Some(place) = Place::of(config, &outgoing)? else { return Ok(None) };
         // A handle can't drive the sockets of a runtime without workers.
         let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build()?;

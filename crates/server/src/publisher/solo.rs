@@ -32,7 +32,6 @@ use super::{
 use crate::{
     Config,
     comparison::Relation,
-    config::later::LaterSettings,
     directory::{layout::UNCONDITIONAL, new_copy::NewCopy},
 };
 
@@ -78,15 +77,15 @@ impl Comparison {
 }
 
 impl Publisher {
-    /// Connects the publisher to the engine of a solo log.
+    /// Connects the publisher to the engine of a solo log. `synchronous` is the setting of that name.
     pub(crate) fn replicating(
         mut self,
         replication: Option<Arc<Replication>>,
-        later: &LaterSettings,
+        synchronous: Option<bool>,
         rollback: Option<RollbackCheck>,
     ) -> Self {
         self.comparison.rollback = rollback;
-        self.comparison.is_strict = later.synchronous.is_some();
+        self.comparison.is_strict = synchronous.is_some();
         if replication.as_ref().is_some_and(|replication| replication.mode() == ReplicationMode::Synchronous)
         {
             self.place.make_synchronous();

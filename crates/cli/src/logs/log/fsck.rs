@@ -87,7 +87,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 }
 
 fn check_node(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let NodeDir { config, later, .. } = NodeDir::in_force(&arguments.dir)?;
+    let config = NodeDir::in_force(&arguments.dir)?.config;
     let genesis = config.read_genesis().map_err(Failure::local)?;
     let open = |vfs: Arc<dyn Vfs>| {
         DataDir::open_existing(vfs, &config.data, genesis.network())
@@ -164,7 +164,7 @@ fn check_node(arguments: &Arguments, output: Output) -> Result<(), Failure> {
         let problems;
         (checkpoints, problems) = check_checkpoints(&store.reader(), &history).map_err(Failure::local)?;
         findings.extend(problems.into_iter().map(|problem| Finding { path: index.clone(), problem }));
-        if findings.is_empty() && later.is_synchronous(&config) && keeps_alone(&config, &history) {
+        if findings.is_empty() && config.is_synchronous() && keeps_alone(&config, &history) {
             copy = Some(audit_copy(&config, &store.reader(), &history, arguments.repair));
         }
     }

@@ -127,7 +127,7 @@ fn check_settings(config: &Config) -> Result<(), Failure> {
     if config.follow.is_none() {
         config.links().map_err(Failure::local)?;
     }
-    Outgoing::new(&config.outgoing, config.mirror.timeout()).map_err(Failure::local)?;
+    Outgoing::new(&config.outgoing.of_client(), config.mirror.timeout()).map_err(Failure::local)?;
     read_withheld(config)?;
     WitnessDir::new(Arc::new(StdFs), &config.witness).origins().map_err(Failure::local)?;
 

@@ -50,7 +50,7 @@ impl ChosenListeners {
     /// Reads them from a node that was set up with `--key` and `--spare`, so that correcting an address keeps them.
     pub(super) fn of(dir: &Path) -> Self {
         let read = || {
-            let node = NodeDir::as_written(dir).ok().filter(|node| node.later.needs_safeguards)?;
+            let node = NodeDir::as_written(dir).ok().filter(|node| node.config.needs_safeguards)?;
             let Addresses { peer, url } = Addresses::of(&node)?;
             let implied = Places::new(&peer, &url?, None, None).ok();
             let (peer, http) = (node.config.peer?.listen, node.config.http.listen);

@@ -62,7 +62,7 @@ impl Correction<'_> {
         }
         let proxy = node.path.join(layout::PROXY);
         let former_proxy = Site::read_nginx(&proxy);
-        if node.later.needs_safeguards || proxy.exists() {
+        if node.config.needs_safeguards || proxy.exists() {
             setup::write_proxy(node, url)?;
         }
         if Site::read_nginx(&proxy) != former_proxy {

@@ -89,10 +89,10 @@ pub(super) fn create_solo_data(dir: &Path, genesis: &Genesis) -> Result<(), Fail
 
 /// Creates the data directory of a node that will keep a log alone, and sets `needs_data`.
 pub(super) fn require_data(dir: &Path, genesis: &Genesis, member: &Member) -> Result<(), Failure> {
-    let NodeDir { config, later, .. } = NodeDir::as_written(dir)?;
+    let config = NodeDir::as_written(dir)?.config;
     DataDir::open_for(Arc::new(StdFs), &config.data, genesis.network(), &member.link)
         .map_err(Failure::local)?;
-    if later.needs_data {
+    if config.needs_data {
         return Ok(());
     }
 

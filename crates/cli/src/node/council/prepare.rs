@@ -157,7 +157,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 
 /// Returns true if the node was set up with `--key` and `--spare` as a member of this log.
 fn is_set_up(node: &NodeDir, origin: &str) -> bool {
-    node.later.needs_safeguards && has_accepted(node, origin)
+    node.config.needs_safeguards && has_accepted(node, origin)
 }
 
 fn has_accepted(node: &NodeDir, origin: &str) -> bool {

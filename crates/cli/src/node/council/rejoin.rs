@@ -117,7 +117,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     // The service may have named its copy in variables.
     let started = node.clone().with_variables();
     let published = Published::of(&started.as_ref().unwrap_or(&node).config);
-    let is_synchronous = node.later.is_synchronous(&started.as_ref().unwrap_or(&node).config);
+    let is_synchronous = started.as_ref().unwrap_or(&node).config.is_synchronous();
     let config = node.config;
     if let Some(obstacle) = denied_access(&config) {
         return Err(Failure::Local(obstacle));
@@ -288,7 +288,7 @@ fn resume_follower(restored: &Restored, dir: &Path, config: &Config, output: Out
     output.complain(&losses::of_withholdings(dir));
     let act = format!("{} copies the log again when you start it", config.name);
     confirm(&act)?;
-    if NodeDir::as_written(dir)?.later.guest {
+    if NodeDir::as_written(dir)?.config.mail.guest {
         files::write_whole(&layout::GUEST_MAIL_GAP.path(config), b"")?;
     }
     let remaining = finish_restore(restored, dir, output)?;

@@ -222,7 +222,7 @@ impl Setup {
         let Self { enrolment, writer, spare, undo } = self;
         let node = NodeDir::in_force(dir)?;
         let has_proxy = write_proxy(&node, url)?;
-        if !node.later.needs_safeguards {
+        if !node.config.needs_safeguards {
             let mut settings = Settings::read(dir)?;
             settings.set("needs_safeguards", true)?;
             settings.explain(

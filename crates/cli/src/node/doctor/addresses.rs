@@ -28,7 +28,7 @@ pub(super) fn findings(node: &NodeDir) -> Vec<Finding> {
     let Some((addresses, status)) = Addresses::of(node).zip(node.status()) else { return Vec::new() };
 
     let member =
-        Member { node, level: if node.later.needs_safeguards { Urgency::Warning } else { Urgency::Note } };
+        Member { node, level: if node.config.needs_safeguards { Urgency::Warning } else { Urgency::Note } };
     member
         .peer_address(&addresses, &status)
         .into_iter()
@@ -48,7 +48,7 @@ impl Member<'_> {
         let advice =
             if status.role == "newcomer" && self.node.path.join(format!("{}.change", status.name)).exists() {
                 "repeat the command that made this node's request, with the right --peer".into()
-            } else if self.node.later.needs_safeguards {
+            } else if self.node.config.needs_safeguards {
                 self.correction(None, url.as_deref(), status)
             } else {
                 "set announce = \"HOST:PORT\" under [peer] in node.toml, and restart the node".into()
@@ -76,7 +76,7 @@ impl Member<'_> {
             }
         };
         let mut advice = "check the reverse proxy, its certificate and the host's name in DNS".to_owned();
-        if self.node.later.needs_safeguards && own.role != "newcomer" {
+        if self.node.config.needs_safeguards && own.role != "newcomer" {
             advice += &format!("; if that URL is wrong, {}", self.correction(Some(peer), None, own));
         }
         Some(level.of("address", format!("readers don't reach this node at {url}: {fault}"), advice).into())

@@ -45,7 +45,7 @@ pub(super) fn all(node: &NodeDir, passphrase: Option<&[u8]>) -> Result<Vec<Findi
     let running = ask_node(config)?;
     let status = running.as_ref().map(|running| &running.status);
     let mut findings = vec![configuration(config, passphrase, status.is_some())];
-    if let Err(error) = Outgoing::new(&config.outgoing, PATIENCE) {
+    if let Err(error) = Outgoing::new(&config.outgoing.of_client(), PATIENCE) {
         findings.push(Finding::wrong("outgoing", error.to_string(), "correct [outgoing] in node.toml"));
     }
     if let Err(failure) = crate::node::run::log_filter(&config.log.level) {

@@ -1,8 +1,7 @@
 //! The copy of a new public log. `init` writes it, so that an empty place is an error from the node's first start on.
 
 use jurat_server::{
-    BETTER_STORES, BucketReader, BucketTrial, Config, LaterSettings, NewCopy, NodeFiles, WITHOUT_CONDITIONS,
-    run_with,
+    BETTER_STORES, BucketReader, BucketTrial, Config, NewCopy, NodeFiles, WITHOUT_CONDITIONS, run_member,
 };
 use tokio::sync::watch;
 
@@ -42,9 +41,14 @@ pub(super) fn start(config: &Config, node: NodeFiles, is_reachable: bool) -> Res
     if !is_reachable {
         return Ok(());
     }
+    // This run signs nothing, so it needn't wait for the copy, or insist on one.
+    let mut config = unlisted(config);
+    if let Some(publish) = &mut config.publish {
+        publish.synchronous = None;
+    }
     // A node publishes once more when it stops.
     let (stop, stopped) = watch::channel(false);
-    let run = run_with(unlisted(config), LaterSettings::default(), None, node, stopped, |_| {
+    let run = run_member(config, None, node, stopped, |_| {
         stop.send_replace(true);
     });
     crate::runtime()?.block_on(Box::pin(run)).map_err(Failure::local)

@@ -8,7 +8,7 @@ use std::{
 use jurat_attest::Signer;
 use jurat_council::MemberName;
 use jurat_crypto::{NetworkId, SecretKey};
-use jurat_server::{Config, KnownAdmins, LaterSettings, NodeFiles, run_with};
+use jurat_server::{Config, KnownAdmins, NodeFiles, run_member};
 use jurat_trust::{
     Act, EnrolmentRequest, FederationId, KeyGroup, KeySet, Name, Operation, OperationSignature, Registration,
     Settings, SignedOperation,
@@ -128,7 +128,7 @@ async fn submit(
 
     let (stop, stopped) = watch::channel(false);
     let (ready, listening) = oneshot::channel();
-    let node = run_with(config, LaterSettings::default(), None, files, stopped, |listening| {
+    let node = run_member(config, None, files, stopped, |listening| {
         _ = ready.send(listening.http);
     });
     let requests = async {

@@ -82,7 +82,7 @@ pub(crate) struct Overrides {
     mail_effort: Option<u32>,
     /// Maximum size of a file in a message, post or answer, in MiB
     #[arg(long, env = "JURAT_MAIL_FILE_MIB", value_name = "MIB")]
-    pub(crate) mail_file_mib: Option<std::num::NonZeroU32>,
+    mail_file_mib: Option<std::num::NonZeroU32>,
     /// Days to keep read messages; 0 erases them at once
     #[arg(long, env = "JURAT_MAIL_KEEP_READ_DAYS", value_name = "DAYS")]
     mail_keep_read_days: Option<u32>,
@@ -163,6 +163,7 @@ impl Overrides {
         set(&mut config.bulletins.total_mib, self.bulletins_total_mib.as_ref());
         set(&mut config.mail.from_anybody, self.mail_from_anybody.as_ref());
         config.mail.effort = self.mail_effort.or(config.mail.effort);
+        set(&mut config.mail.file_mib, self.mail_file_mib.as_ref());
         set(&mut config.mail.keep_read_days, self.mail_keep_read_days.as_ref());
         set(&mut config.mail.read_receipts, self.mail_read_receipts.as_ref());
         config.owner.listen = self.owner_listen.or(config.owner.listen);

@@ -154,7 +154,7 @@ impl Safeguards<'_> {
 
     /// Names the settings that require a backup, for an operator who has another routine.
     fn way_out(&self) -> String {
-        let keys = match (self.later.needs_backup, self.later.needs_safeguards) {
+        let keys = match (self.needs.backup, self.needs.safeguards) {
             (true, true) => "needs_backup and needs_safeguards",
             (true, false) => "needs_backup",
             (false, true) => "needs_safeguards",

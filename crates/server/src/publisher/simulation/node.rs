@@ -31,7 +31,6 @@ use super::{
 };
 use crate::{
     Config,
-    config::later::LaterSettings,
     directory::{layout::RELEASED, new_copy::NewCopy},
     outside_witnesses::Witnessed,
     photos::PhotoLists,
@@ -45,7 +44,7 @@ use crate::{
 /// The publisher takes a runtime and a folder for a real bucket. A simulated one uses neither.
 static UNUSED: LazyLock<(Runtime, Folder)> = LazyLock::new(|| {
     let (url, patience) = (Servers::parse("http://127.0.0.1:1/copy").unwrap(), Duration::ZERO);
-    let outgoing = Outgoing::new(&config().outgoing, patience).unwrap();
+    let outgoing = Outgoing::new(&config().outgoing.of_client(), patience).unwrap();
     let endpoint = Endpoint { outgoing, url, patience, is_synchronous: true };
     (
         Builder::new_current_thread().build().unwrap(),
@@ -313,9 +312,8 @@ impl Node {
         let stored =
             self.batches[..self.released].last().map_or(TreeSize::EMPTY, |last| last.checkpoint.size());
         let replication = Arc::new(Replication::without_driver(mode, stored));
-        let later = LaterSettings { synchronous: Some(true), ..LaterSettings::default() };
         let mut publisher = Publisher::new(place, &self.config, log, cosigners, Witnessed::default(), photos)
-            .replicating(Some(replication.clone()), &later, None);
+            .replicating(Some(replication.clone()), Some(true), None);
 
         let progress = publisher.progress();
         if let Place::Bucket(_, bucket) = &mut publisher.place {

@@ -25,7 +25,7 @@ impl<'a> OtherCopy<'a> {
             *dir = NodeDir::as_last_run(dir)?.config.data.join("log");
         }
         let timeout = config.mirror.timeout();
-        let outgoing = Outgoing::new(&config.outgoing, timeout).map_err(Failure::local)?;
+        let outgoing = Outgoing::new(&config.outgoing.of_client(), timeout).map_err(Failure::local)?;
         Ok(Self { place, getter: Getter::new(outgoing, timeout), runtime })
     }
 }

@@ -21,7 +21,7 @@ pub(crate) fn rehearse(
     examined: &Examined,
     output: Output,
 ) -> Result<Option<Rehearsal>, Failure> {
-    let NodeDir { config, later, .. } = NodeDir::as_written(dir)?;
+    let config = NodeDir::as_written(dir)?.config;
     let Some(copy) = Published::of(&config).filter(|_| config.follow.is_none()) else { return Ok(None) };
     let kept = kept_history(&config)?;
     if kept.council().size() > 1 {
@@ -33,7 +33,7 @@ pub(crate) fn rehearse(
     let backup = Backup {
         config: &config,
         history: &kept,
-        is_synchronous: later.is_synchronous(&config),
+        is_synchronous: config.is_synchronous(),
         tiles: tiles.as_deref(),
         size: examined.log.map_or(0, |log| log.size),
         link: examined.link,

@@ -62,7 +62,7 @@ impl Successor<'_> {
             self.output.say("restart the new node, so that it uses these settings");
         }
         // A solo log needs its synchronous copy up to the change, at which the new node takes it over.
-        let hands_over = former.later.is_synchronous(&config) && self.history.council().size() == 1;
+        let hands_over = former.config.is_synchronous() && self.history.council().size() == 1;
         if config.publish.is_some() && !hands_over {
             self.output.complain(
                 "both nodes publish to the same place: remove [publish] from the old one, or stop it",
