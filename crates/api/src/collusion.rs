@@ -8,7 +8,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use jurat_trust::{
     FederationId, Outcome, Parameter, Policy, ProposalStatus, Proposals, Registry, Status, view::ProposalView,
 };
-use serde::{Deserialize, Serialize};
 
 use crate::registry_json::CollusionReport;
 
@@ -17,37 +16,25 @@ const PAGE: usize = 256;
 
 type Pair = (FederationId, FederationId);
 
-/// The collusion report of all federations.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct WholeCollusionReport {
-    /// The fields of every release.
-    #[serde(flatten)]
-    pub report: CollusionReport,
-    /// Those rings that show only if the strangers in their deals are ignored, if there are any. The registry doesn't
-    /// refuse their proposals.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub behind_strangers: Vec<(FederationId, FederationId)>,
-}
-
-impl WholeCollusionReport {
+impl CollusionReport {
     /// Adds the pairs behind strangers to the registry's own report.
-    pub(crate) fn new(mut report: CollusionReport, registry: &Registry) -> Self {
+    pub(crate) fn with_strangers(mut self, registry: &Registry) -> Self {
         let stays = |id| registry.voucher(id).is_ok_and(|federation| federation.status != Status::Dissolved);
         let deals = Deals::of(registry);
         let hidden = deals.with_strangers.iter().filter(|pair| {
             deals.is_ring(pair, registry.policy())
                 && stays(&pair.0)
                 && stays(&pair.1)
-                && report.rings.binary_search(pair).is_err()
+                && self.rings.binary_search(pair).is_err()
         });
         let behind_strangers: Vec<Pair> = hidden.cloned().collect();
 
         if !behind_strangers.is_empty() {
-            report.rings.extend_from_slice(&behind_strangers);
-            report.rings.sort_unstable();
-            report.health = "warning".into();
+            self.rings.extend_from_slice(&behind_strangers);
+            self.rings.sort_unstable();
+            self.health = "warning".into();
         }
-        Self { report, behind_strangers }
+        Self { behind_strangers, ..self }
     }
 }
 

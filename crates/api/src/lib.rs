@@ -14,7 +14,6 @@ mod redactions;
 pub mod registry_json;
 mod sources;
 pub mod stamp_json;
-mod standings;
 mod status;
 pub mod status_json;
 mod submissions;
@@ -22,16 +21,14 @@ mod summary;
 pub mod time;
 pub mod url;
 
-pub use collusion::WholeCollusionReport;
-pub use forecast::{BarShown, WithBars};
+pub use forecast::BarShown;
 pub use photos::{
     MAX_PHOTO_KEYS, MAX_RENDITIONS, PHOTO_PAGE_ROWS, PhotoFile, PhotoKind, PhotoList, PhotoSigner,
     PhotoSigners, PhotoStatement,
 };
 pub use records::{Growth, NewestRecords, RecordPosition, SizeSeries, Stretch};
-pub use redactions::{RedactedEntry, RedactionList, SearchAnswer};
-pub use sources::{HostJson, ProgressJson, SourceTermsJson, UploadTermsJson, WrittenJson};
-pub use standings::{LastEntry, SubjectAnswer};
-pub use status::{NodeStatus, RecoveryStatus, RehearsalShown, RejoinShown, Trouble, Urgency};
+pub use redactions::{RedactedEntry, RedactionList};
+pub use sources::{HostJson, ProgressJson, UploadTermsJson};
+pub use status::{RecoveryStatus, RehearsalShown, RejoinShown, Trouble, Urgency};
 pub use submissions::{SubmittedChange, SubmittedOperation, SubmittedRecords};
 pub use summary::{Allowance, MemberSummary, WaitingVote};

@@ -21,22 +21,29 @@ pub struct MessageTermsJson {
     pub life: u32,
     /// Maximum size of one letter's content, in bytes.
     pub max_content: usize,
-    /// Maximum size of a message in several letters, in bytes. Earlier versions accept only one letter.
+    /// Maximum size of a message in several letters, in bytes.
+    pub max_message: usize,
+    /// Only over HTTP: the maximum size of a sealed file, in bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub max_message: Option<usize>,
+    pub max_file: Option<u64>,
+    /// Only over HTTP: the node's time in RFC 3339, by which a source can check its clock.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub time: Option<String>,
 }
 
 impl MessageTermsJson {
     /// Creates the requirements of a node under its network's rules.
     #[must_use]
-    pub fn new(prekey: &SignedPrekey, effort: Effort, rules: &Rules) -> Self {
+    pub fn new(prekey: &SignedPrekey, effort: Effort, max_message: usize, rules: &Rules) -> Self {
         Self {
             address: HEXLOWER.encode(prekey.owner().as_bytes()),
             prekey: HEXLOWER.encode(&prekey.encode()),
             stamp: StampTermsJson::new(effort, rules.work.messages, rules),
             life: rules.message_life,
             max_content: MAX_LETTER_BYTES,
-            max_message: None,
+            max_message,
+            max_file: None,
+            time: None,
         }
     }
 }
@@ -46,4 +53,16 @@ impl MessageTermsJson {
 pub struct ReceivedJson {
     /// The message's id, as 64 hex digits.
     pub id: String,
+    /// Number of members that are known to have stored the message.
+    #[serde(default)]
+    pub copies: usize,
+    /// True if the recipient is the member itself, which has opened and stored the message.
+    #[serde(default)]
+    pub delivered: bool,
+    /// Only for a guest: the number of all members.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub members: Option<usize>,
+    /// Only for a guest: the time until which the message waits, in RFC 3339.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub until: Option<String>,
 }

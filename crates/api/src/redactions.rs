@@ -3,19 +3,6 @@
 use jurat_log::{LeafIndex, Redaction, redaction::Cause};
 use serde::{Deserialize, Serialize};
 
-use crate::log_json::Found;
-
-/// A node's answer to a search.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct SearchAnswer {
-    /// The matches that are served.
-    #[serde(flatten)]
-    pub found: Found,
-    /// The matches that are withheld or erased. They count towards the limit.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub redacted: Vec<RedactedEntry>,
-}
-
 /// An entry that is not served, as JSON.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct RedactedEntry {

@@ -32,7 +32,7 @@ pub use proposal::{
 };
 pub use query::{MAX_GRAPH_TRUSTS, MAX_PAGE, Query, QueryError, ROUTES, WhichProposals};
 pub use trust::{BootstrapShown, EligibleWitnesses, TrustPage, TrustShown, WitnessScore};
-pub use vote::{RequirementsWithVote, VoteShown, VoterShown};
+pub use vote::{VoteShown, VoterShown};
 
 /// An answer, with the log that it holds for.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

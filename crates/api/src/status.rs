@@ -1,22 +1,8 @@
-//! The parts of a member's status that [`Status`] has no fields for.
+//! The problems and recoveries in a node's status.
 
 use serde::{Deserialize, Serialize};
 
-use crate::status_json::{MemberStatus, Status};
-
-/// The answer to `GET /status`, and the output of `jurat status --json`.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct NodeStatus {
-    /// The fields of every release.
-    #[serde(flatten)]
-    pub status: Status,
-    /// The state of recoveries.
-    #[serde(flatten)]
-    pub recovery: RecoveryStatus,
-    /// Everything that the node's operator should know or do.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub problems: Option<Vec<Trouble>>,
-}
+use crate::status_json::MemberStatus;
 
 /// One of a node's problems.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

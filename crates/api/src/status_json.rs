@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::{RecoveryStatus, Trouble};
+
 /// The answer to `GET /status`, and the output of `jurat status --json`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Status {
@@ -83,6 +85,12 @@ pub struct Status {
     /// The newest version of the registry's rules that it knows, at least 1; a follower has no registry.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub registry_rules: Option<u8>,
+    /// The state of recoveries.
+    #[serde(flatten)]
+    pub recovery: RecoveryStatus,
+    /// Everything that the node's operator should know or do.
+    #[serde(default)]
+    pub problems: Vec<Trouble>,
 }
 
 impl Status {

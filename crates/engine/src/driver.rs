@@ -382,9 +382,9 @@ impl Driver {
         let uptime = self.started.elapsed().as_secs();
         let mut detail = Detail::of(&self.core, &self.name, &self.shared.peers.all(), uptime);
         detail.accepts_entries &= !self.shared.admission_queue.is_overloaded();
-        detail.recovery.rejoins =
+        detail.status.recovery.rejoins =
             self.state.rejoins.update(self.core.history(), &self.shared.reader, now.wall);
-        detail.recovery.not_cosigning = self.state.participation.update(&self.core, now.elapsed);
+        detail.status.recovery.not_cosigning = self.state.participation.update(&self.core, now.elapsed);
         let detail = Arc::new(detail);
         let before = self.detail.send_replace(detail.clone());
         if detail.status.view != before.status.view {

@@ -35,8 +35,6 @@ const fn public_silence(millis: u64) -> u64 {
 pub struct Detail {
     /// The node's status.
     pub status: Status,
-    /// The state of recoveries.
-    pub recovery: RecoveryStatus,
     /// Number of gaps between stored checkpoints that were given up for lack of room.
     pub dropped_date_gaps: u64,
     pub(crate) is_copying: bool,
@@ -177,10 +175,11 @@ impl Detail {
                 newest: ProtocolVersion::NEWEST.number(),
             }),
             registry_rules: Some(RulesVersion::LATEST.number()),
+            recovery,
+            problems: Vec::new(),
         };
         Self {
             status,
-            recovery,
             dropped_date_gaps: core.dropped_date_gaps(),
             is_copying: core.is_copying(),
             goal: core.goal().map(|goal| goal.0),
@@ -235,7 +234,7 @@ impl Detail {
             return None;
         }
         let missing = status.members.iter().filter(|member| !member.connected);
-        let voteless = self.recovery.without_vote.iter().map(|name| format!("{name} (no vote yet)"));
+        let voteless = self.status.recovery.without_vote.iter().map(|name| format!("{name} (no vote yet)"));
         let missing: Vec<String> = missing.map(|member| member.name.clone()).chain(voteless).collect();
         let connected = status.members.len() - missing.len();
         Some(format!(

@@ -146,9 +146,8 @@ impl Bulletins {
         let (prekey, effort, least) =
             to.and_then(|to| exchange.guest_terms(to.as_bytes(), now)).or_else(own)?;
         let work = WorkRules { messages: least, ..self.rules.work };
-        let max_message = Some(exchange.mail().longest_message());
-        let terms = MessageTermsJson::new(prekey, effort, &Rules { work, ..self.rules });
-        Some(MessageTermsJson { max_message, ..terms })
+        let max_message = exchange.mail().longest_message();
+        Some(MessageTermsJson::new(prekey, effort, max_message, &Rules { work, ..self.rules }))
     }
 
     /// Returns all answers to people outside the network. May wait for the disk, like [`read`](Self::read).

@@ -134,7 +134,7 @@ async fn follow_kept(shared: Arc<Shared>, mut kept: KeptOperations) {
 /// Returns true if the node has a seat, a quorum and the log, so that its registry is the council's.
 fn is_in_step(shared: &Shared) -> bool {
     let detail = shared.member.detail();
-    detail.lacking_quorum().is_none() && detail.recovery.copying.as_deref() != Some("entries")
+    detail.lacking_quorum().is_none() && detail.status.recovery.copying.as_deref() != Some("entries")
 }
 
 /// Returns the admin keys or the attestors that an act brings into the registry.

@@ -19,7 +19,7 @@ use std::{
     time::Instant,
 };
 
-use jurat_api::{NodeStatus, RecoveryStatus, status_json::FollowingStatus};
+use jurat_api::{RecoveryStatus, status_json::FollowingStatus};
 use jurat_council::Member;
 use jurat_crypto::{Digest, NetworkId, Seed};
 use jurat_engine::{DiskSpace, Receipts};
@@ -352,17 +352,17 @@ impl Following {
     }
 
     /// Returns the answer to `GET /status`.
-    pub(crate) fn whole_status(&self) -> NodeStatus {
+    pub(crate) fn whole_status(&self) -> Status {
         let alarms = self.alarms();
-        let (status, recovery) = (self.status(&alarms), RecoveryStatus::default());
-        let mut found = problems_of_status(&status, &recovery, &alarms);
+        let status = self.status(&alarms);
+        let mut found = problems_of_status(&status, &alarms);
         found.extend(self.disk.problem());
         found.extend(self.publishing.as_ref().and_then(|copy| copy.problem_of_withheld(&self.log)));
         found.extend(DiskSpace::of(&self.data).and_then(problem_of_disk));
         found.extend(problems::of_mirrors(&self.mirrors, &status.origin));
         let copy_disk = self.publishing.as_ref().and_then(|copy| copy.report().disk);
         found.extend(self.directory.safeguards(Position::Follower).of_files(None, copy_disk));
-        self.directory.complete(NodeStatus { status, recovery, problems: Some(found) })
+        self.directory.complete(Status { problems: found, ..status })
     }
 
     /// Returns the status without the list of problems. Fields that only members have are 0 or empty.
@@ -403,6 +403,8 @@ impl Following {
             following: Some(following),
             publishing: self.publishing.as_ref().map(|publishing| publishing.report().status),
             learner: None,
+            recovery: RecoveryStatus::default(),
+            problems: Vec::new(),
             members: Vec::new(),
             uptime: self.started.elapsed().as_secs(),
             version: version().into(),

@@ -65,7 +65,7 @@ impl CallOff {
     pub(crate) async fn watch(self, member: Arc<Handle>, mut stop: watch::Receiver<bool>) {
         while member.history.borrow().council().size() == 1 {
             // The command that wrote an unreadable file reports that the invitation still waits.
-            if !member.detail().recovery.invited.is_empty()
+            if !member.detail().status.recovery.invited.is_empty()
                 && let Ok(Some(time)) = self.read()
                 && member.call_off(time).await.is_err()
             {

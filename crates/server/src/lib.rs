@@ -47,7 +47,7 @@ pub use bulletins::{
     files::{FileContent, FileError, Files, MAX_CHUNKS_AT_ONCE, files_dir, intact_chunks, write_chunks},
     health::{Health, LossJson, SentReport, TroubledReader},
     reader_requests::{HeldFile, HeldNote, Outlook, ReaderAnswer, ReaderRequest, Selection},
-    thefts::{Marked, marked_name},
+    thefts::marked_name,
 };
 pub use config::{
     BulletinConfig, Config, ConfigError, HttpConfig, LogConfig, LogFormat, MailConfig, MirrorConfig,

@@ -83,13 +83,13 @@ pub(crate) fn of_mirrors(mirrors: &Mirrors, own: &str) -> Vec<Trouble> {
 }
 
 /// Returns the gauge of the problems that need a person.
-pub(crate) fn gauge(problems: Option<&[Trouble]>) -> (&'static str, &'static str, u64) {
-    let count = problems.unwrap_or_default().iter().filter(|problem| problem.needs_person()).count();
+pub(crate) fn gauge(problems: &[Trouble]) -> (&'static str, &'static str, u64) {
+    let count = problems.iter().filter(|problem| problem.needs_person()).count();
     ("problems", "Problems that need a person", count as u64)
 }
 
 /// Logs each problem that needs a person, and its end, until `stop` changes.
-pub(crate) async fn keep_logging<F: Future<Output = Option<Vec<Trouble>>>>(
+pub(crate) async fn keep_logging<F: Future<Output = Vec<Trouble>>>(
     look: impl Fn() -> F,
     mut stop: watch::Receiver<bool>,
 ) {
@@ -99,7 +99,7 @@ pub(crate) async fn keep_logging<F: Future<Output = Option<Vec<Trouble>>>>(
             () = sleep(INTERVAL) => {}
             _ = stop.changed() => return,
         }
-        let (begun, ended) = known.update(look().await.unwrap_or_default());
+        let (begun, ended) = known.update(look().await);
         for Trouble { check, found, advice, .. } in begun {
             warn!(check, found, advice, "a problem needs a person");
         }

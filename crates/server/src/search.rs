@@ -2,10 +2,7 @@
 
 use std::ops::Range;
 
-use jurat_api::{
-    SearchAnswer,
-    log_json::{Found, FoundAttestation, FoundSubject},
-};
+use jurat_api::log_json::{Found, FoundAttestation, FoundSubject};
 use jurat_client::time::rfc3339;
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::{Entry, LeafIndex, SearchTerm, Tombstone, UnixMillis, leaf_hash, validate_attestation};
@@ -37,7 +34,7 @@ pub struct Search {
 
 /// Searches the log for attestations.
 pub fn search(reader: &LogReader, search: &Search) -> Result<Found, LogError> {
-    search_without(reader, search, &Withheld::default(), usize::MAX).map(|answer| answer.found)
+    search_without(reader, search, &Withheld::default(), usize::MAX)
 }
 
 /// Like [`search`], and names withheld and erased matches without their content. The page ends once it has read
@@ -47,7 +44,7 @@ pub(crate) fn search_without(
     search: &Search,
     withheld: &Withheld,
     max_bytes: usize,
-) -> Result<SearchAnswer, LogError> {
+) -> Result<Found, LogError> {
     let size = reader.public_size();
     let begin = search.after.map_or(0, |after| after.size_through().value());
     let since = search.since.map(|since| reader.size_before(since)).transpose()?;
@@ -84,8 +81,13 @@ pub(crate) fn search_without(
     if all_seen && (candidates.len() < MAX_LOOKED_AT || next.is_some_and(|last| last + 1 >= range.end)) {
         next = None;
     }
-    let found = Found { log_size: size.value(), root: reader.root_at(size)?.to_string(), attestations, next };
-    Ok(SearchAnswer { found, redacted })
+    Ok(Found {
+        log_size: size.value(),
+        root: reader.root_at(size)?.to_string(),
+        attestations,
+        next,
+        redacted,
+    })
 }
 
 /// The entries of one attestor, which are read from the search tables as far as they are needed.

@@ -75,6 +75,9 @@ pub(crate) fn prove_within(
         first_index: entries.map(|entries| entries.first.value()),
         entries: entries.map_or(0, |entries| entries.count),
         proof: proof.with_checkpoint(&note).to_string(),
+        last: None,
+        registry: None,
+        before: Vec::new(),
     }))
 }
 

@@ -77,7 +77,7 @@ pub(super) fn photo_statement_seeds() -> Vec<Seed> {
 pub(super) fn bag_info(input: &[u8]) -> Option<()> {
     jurat_verify::pack::parse_linked(input);
     for (subject, proof) in jurat_verify::pack::parse_records(input)? {
-        assert_eq!(proof.proven.sha256.parse().ok(), Some(subject));
+        assert_eq!(proof.sha256.parse().ok(), Some(subject));
     }
     Some(())
 }

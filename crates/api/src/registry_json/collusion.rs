@@ -6,7 +6,7 @@ use jurat_trust::{
 };
 use serde::{Deserialize, Serialize};
 
-use crate::{WholeCollusionReport, WithBars};
+use crate::BarShown;
 
 /// The collusion report of all federations.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -19,6 +19,10 @@ pub struct CollusionReport {
     pub health: String,
     /// Pairs of federations that flag each other, each listed once.
     pub rings: Vec<(FederationId, FederationId)>,
+    /// Those rings that show only if the strangers in their deals are ignored, if there are any. The registry doesn't
+    /// refuse their proposals.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub behind_strangers: Vec<(FederationId, FederationId)>,
 }
 
 /// Mutual proposals and approvals of a federation and its partners.
@@ -30,6 +34,9 @@ pub struct ReciprocityReport {
     pub window_days: u32,
     /// The partners, by id.
     pub partners: Vec<PartnerReport>,
+    /// The periods in which deals are refused.
+    #[serde(default)]
+    pub bars: Vec<BarShown>,
 }
 
 /// Mutual proposals and approvals of a federation and one partner.
@@ -66,6 +73,9 @@ pub struct RiskAnswer {
     pub risk: String,
     /// Ratio of approvals after this one, in basis points; null if there is too little to judge.
     pub ratio: Option<Score>,
+    /// The periods in which deals are refused after the proposal; absent in the output of `jurat proposal check`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bars: Option<Vec<BarShown>>,
 }
 
 impl From<Reciprocity> for PartnerReport {
@@ -86,7 +96,7 @@ impl From<Reciprocity> for PartnerReport {
     }
 }
 
-pub(super) fn report(registry: &Registry) -> WholeCollusionReport {
+pub(super) fn report(registry: &Registry) -> CollusionReport {
     let report = registry.collusion_report();
     let health = match report.health {
         Health::Healthy => "healthy",
@@ -97,25 +107,34 @@ pub(super) fn report(registry: &Registry) -> WholeCollusionReport {
         window_days: window_days(registry),
         health: health.into(),
         rings: report.rings,
+        behind_strangers: Vec::new(),
     };
-    WholeCollusionReport::new(report, registry)
+    report.with_strangers(registry)
 }
 
 pub(super) fn reciprocity(
     registry: &Registry,
     federation: &FederationId,
-) -> Result<WithBars<ReciprocityReport>, Rejection> {
+) -> Result<ReciprocityReport, Rejection> {
     let partners = registry.reciprocity_of(federation)?.into_iter().map(PartnerReport::from).collect();
-    let report =
-        ReciprocityReport { federation: federation.clone(), window_days: window_days(registry), partners };
-    Ok(WithBars::new(report, registry.bars_of(federation)?, registry.now()))
+    let bars = registry
+        .bars_of(federation)?
+        .into_iter()
+        .map(|bar| BarShown::new(bar, registry.now(), false))
+        .collect();
+    Ok(ReciprocityReport {
+        federation: federation.clone(),
+        window_days: window_days(registry),
+        partners,
+        bars,
+    })
 }
 
 pub(super) fn risk(
     registry: &Registry,
     proposal: &ProposalId,
     approver: &FederationId,
-) -> Result<WithBars<RiskAnswer>, Rejection> {
+) -> Result<RiskAnswer, Rejection> {
     let (risk, ratio) = match registry.approval_risk(approver, proposal)? {
         Risk::None => ("none", None),
         Risk::LowNotEnoughHistory => ("low-not-enough-history", None),
@@ -133,11 +152,14 @@ pub(super) fn risk(
         _ if if_pending => "medium",
         _ => "high",
     };
-    let answer =
-        RiskAnswer { proposal: proposal.to_string(), approver: approver.clone(), risk: risk.into(), ratio };
-    let mut answer = WithBars::new(answer, bars, registry.now());
-    answer.bars.iter_mut().flatten().for_each(|bar| bar.if_pending = if_pending);
-    Ok(answer)
+    let bars = bars.into_iter().map(|bar| BarShown::new(bar, registry.now(), if_pending)).collect();
+    Ok(RiskAnswer {
+        proposal: proposal.to_string(),
+        approver: approver.clone(),
+        risk: risk.into(),
+        ratio,
+        bars: Some(bars),
+    })
 }
 
 fn window_days(registry: &Registry) -> u32 {

@@ -8,6 +8,7 @@ use jurat_trust::{
 };
 use serde::{Deserialize, Serialize};
 
+use super::VoteShown;
 use super::{WhichProposals, rfc3339};
 
 /// A proposal in a list.
@@ -108,7 +109,7 @@ pub struct TestimonyShown {
     pub at: String,
 }
 
-/// Requirements of a proposal, met and unmet.
+/// Requirements of a proposal, met and unmet, with the ballots if the council votes on it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RequirementsShown {
     /// The proposal's id, hex.
@@ -116,6 +117,9 @@ pub struct RequirementsShown {
     /// The requirements, as fields of the same object.
     #[serde(flatten)]
     pub requirements: Requirements,
+    /// Only for a vote of the council, which needs a quorum of the seats instead of all affected federations.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub vote: Option<VoteShown>,
 }
 
 impl From<ProposalView> for ProposalBrief {
@@ -196,5 +200,9 @@ pub(super) fn shown(registry: &Registry, id: &ProposalId) -> Result<ProposalShow
 }
 
 pub(super) fn requirements(registry: &Registry, id: &ProposalId) -> Result<RequirementsShown, Rejection> {
-    Ok(RequirementsShown { proposal: id.to_string(), requirements: registry.requirements(id)? })
+    Ok(RequirementsShown {
+        proposal: id.to_string(),
+        requirements: registry.requirements(id)?,
+        vote: registry.tally(id).map(Into::into),
+    })
 }

@@ -93,7 +93,7 @@ pub enum Query {
     },
     /// `proposals/ID`: [`ProposalShown`](super::ProposalShown).
     Proposal(ProposalId),
-    /// `proposals/ID/requirements`: [`RequirementsWithVote`](super::RequirementsWithVote).
+    /// `proposals/ID/requirements`: [`RequirementsShown`](super::RequirementsShown).
     Requirements(ProposalId),
     /// `proposals/ID/risk?approver=ID`: a [`RiskAnswer`](super::RiskAnswer).
     Risk {
@@ -359,7 +359,7 @@ impl Query {
             },
             Self::Proposals { which, skip, limit } => json(&proposal::page(registry, which, *skip, *limit)?),
             Self::Proposal(id) => json(&proposal::shown(registry, id)?),
-            Self::Requirements(id) => json(&super::vote::requirements(registry, id)?),
+            Self::Requirements(id) => json(&proposal::requirements(registry, id)?),
             Self::Risk { proposal, approver } => json(&collusion::risk(registry, proposal, approver)?),
             Self::Collusion => json(&collusion::report(registry)),
             Self::Reciprocity(id) => json(&collusion::reciprocity(registry, id)?),

@@ -192,9 +192,9 @@ fn answers_have_their_shapes() {
     assert_eq!(needs["external_witness_present"], false);
 
     let risk = Query::Risk { proposal, approver: id("fed:press") };
-    assert_eq!(round_trip::<crate::WithBars<RiskAnswer>>(&registry, &risk)["risk"], "low-not-enough-history");
+    assert_eq!(round_trip::<RiskAnswer>(&registry, &risk)["risk"], "low-not-enough-history");
     assert_eq!(round_trip::<CollusionReport>(&registry, &Query::Collusion)["health"], "healthy");
-    let reciprocity = round_trip::<crate::WithBars<ReciprocityReport>>(&registry, &Query::Reciprocity(lab));
+    let reciprocity = round_trip::<ReciprocityReport>(&registry, &Query::Reciprocity(lab));
     assert_eq!(reciprocity["partners"][0]["mutual_proposals"], 1);
     let graph = round_trip::<jurat_trust::view::TrustGraph>(&registry, &Query::Graph);
     assert_eq!(graph["federations"].as_array().unwrap().len(), 4);

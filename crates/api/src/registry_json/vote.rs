@@ -1,24 +1,10 @@
 //! Votes of the council, as JSON.
 
 use jurat_trust::{
-    FederationId, ProposalId, Registry, Rejection,
+    FederationId,
     view::{Stance, Tally},
 };
 use serde::{Deserialize, Serialize};
-
-use super::{RequirementsShown, proposal};
-
-/// Requirements of a proposal, met and unmet, with the ballots if the council votes on it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct RequirementsWithVote {
-    /// The part that every proposal has.
-    #[serde(flatten)]
-    pub shown: RequirementsShown,
-    /// Only for a vote of the council, which needs a quorum of the seats instead of all affected federations.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub vote: Option<VoteShown>,
-}
 
 /// The state of a vote of the council.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -51,11 +37,4 @@ impl From<Tally> for VoteShown {
         });
         Self { needed: tally.needed, seats: seats.collect() }
     }
-}
-
-pub(super) fn requirements(registry: &Registry, id: &ProposalId) -> Result<RequirementsWithVote, Rejection> {
-    Ok(RequirementsWithVote {
-        shown: proposal::requirements(registry, id)?,
-        vote: registry.tally(id).map(Into::into),
-    })
 }

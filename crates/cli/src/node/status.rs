@@ -7,7 +7,7 @@ use std::{
 
 use clap::Args;
 use jurat_api::{
-    NodeStatus, Trouble, Urgency, counts,
+    Trouble, Urgency, counts,
     status_json::{FollowingStatus, MemberStatus, ProtocolStatus, PublishingStatus, Status},
 };
 use jurat_server::complete_problem;
@@ -47,7 +47,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     let client = client.among(client.servers().select(0, &later));
     crate::runtime()?.block_on(async {
         loop {
-            let status = fetch_whole(&client).await?;
+            let status = fetch(&client).await?;
             let dir = arguments.place.as_deref().filter(|place| place.is_dir());
             let with_commands = |mut problem: Trouble| {
                 complete_problem(&mut problem.found, &mut problem.advice, dir);
@@ -80,19 +80,14 @@ fn url_of(place: &Path) -> Result<String, Failure> {
 
 /// Fetches a node's status.
 pub(crate) async fn fetch(client: &Client) -> Result<Status, Failure> {
-    Ok(fetch_whole(client).await?.status)
-}
-
-/// Fetches a node's status, with the state of recoveries.
-pub(crate) async fn fetch_whole(client: &Client) -> Result<NodeStatus, Failure> {
     let body = client.get("/status").await?;
     serde_json::from_slice(&body)
         .map_err(|error| Failure::BadResponse(format!("the node's status makes no sense: {error}")))
 }
 
 /// Returns a node's list of problems.
-pub(crate) fn problems(whole: &NodeStatus) -> Vec<Trouble> {
-    let problems = whole.problems.clone().unwrap_or_default();
+pub(crate) fn problems(status: &Status) -> Vec<Trouble> {
+    let problems = status.problems.clone();
     for problem in &problems {
         Message::adopt(&problem.advice);
     }
@@ -100,8 +95,8 @@ pub(crate) fn problems(whole: &NodeStatus) -> Vec<Trouble> {
 }
 
 /// Describes who may write. A node that lacks entries is not asked, since the client would wait for it to catch up.
-pub(crate) async fn writers(client: &Client, whole: &NodeStatus) -> Option<String> {
-    if whole.recovery.copying.as_deref() == Some("entries") {
+pub(crate) async fn writers(client: &Client, status: &Status) -> Option<String> {
+    if status.recovery.copying.as_deref() == Some("entries") {
         return None;
     }
     crate::shared::writers::fetch(client).await.map(crate::shared::writers::describe)
@@ -116,7 +111,8 @@ fn describe_problem(Trouble { level, found, advice, .. }: &Trouble) -> String {
     format!("\n{mark}: {}; {}", printable(found), Message::parse(advice).printable())
 }
 
-fn describe(NodeStatus { status, recovery, .. }: &NodeStatus) -> String {
+fn describe(status: &Status) -> String {
+    let recovery = &status.recovery;
     if let Some(following) = &status.following {
         return describe_follower(status, following);
     }

@@ -1,6 +1,6 @@
 //! Words for the periods in which the registry refuses a pair's deals.
 
-use jurat_api::{BarShown, WithBars};
+use jurat_api::BarShown;
 use jurat_client::registry_json::{Query, ReciprocityReport, RiskAnswer, Summary};
 use jurat_text::Command;
 use jurat_trust::{Act, FederationId, Motion, Operation, ProposalId, RulesVersion};
@@ -34,7 +34,7 @@ fn refused((one, other): (&FederationId, &FederationId), period: &str, registry:
 /// Returns the warnings for a party of a deal. They are only advice, so a registry that doesn't answer gives none.
 pub(crate) fn warnings(proposal: ProposalId, party: &FederationId, registry: &OpenRegistry) -> Vec<String> {
     let query = Query::Risk { proposal, approver: party.clone() };
-    let bars = registry.ask::<WithBars<RiskAnswer>>(&query).ok().and_then(|risk| risk.answer.bars);
+    let bars = registry.ask::<RiskAnswer>(&query).ok().and_then(|risk| risk.answer.bars);
     after_deal(&bars.unwrap_or_default(), registry)
 }
 
@@ -54,8 +54,8 @@ pub(crate) fn against(operation: &Operation, registry: &OpenRegistry) -> Option<
         return None;
     }
 
-    let report = registry.ask::<WithBars<ReciprocityReport>>(&Query::Reciprocity(federation.clone())).ok()?;
-    let mut bars = report.answer.bars?;
+    let report = registry.ask::<ReciprocityReport>(&Query::Reciprocity(federation.clone())).ok()?;
+    let mut bars = report.answer.bars;
     bars.retain(|bar| bar.from.is_none() && partners.contains(&&bar.pair.1));
     describe(&bars, registry).pop()
 }

@@ -1,7 +1,7 @@
 //! `jurat collusion`
 
 use clap::{Args, Subcommand};
-use jurat_api::{WholeCollusionReport, WithBars, counts};
+use jurat_api::counts;
 use jurat_client::registry_json::{
     AsOf, CollusionReport, PartnerReport, ProposalShown, Query, ReciprocityReport, RiskAnswer,
 };
@@ -68,16 +68,15 @@ pub(crate) struct RiskArguments {
 pub(crate) fn run(context: &Context, command: &Command, output: Output) -> Result<(), Failure> {
     match command {
         Command::Report(arguments) => {
-            let report: AsOf<WholeCollusionReport> =
-                arguments.registry.open(context)?.ask(&Query::Collusion)?;
+            let report: AsOf<CollusionReport> = arguments.registry.open(context)?.ask(&Query::Collusion)?;
             output.result(&report, || describe(&report));
         }
         Command::Show(arguments) => {
             let query = Query::Reciprocity(arguments.federation.clone());
             let registry = arguments.registry.open(context)?;
-            let report: AsOf<WithBars<ReciprocityReport>> = registry.ask(&query)?;
-            output.result(&report, || describe_partners(&report.answer.figures));
-            for bar in bars::describe(report.answer.bars.as_deref().unwrap_or_default(), &registry) {
+            let report: AsOf<ReciprocityReport> = registry.ask(&query)?;
+            output.result(&report, || describe_partners(&report.answer));
+            for bar in bars::describe(&report.answer.bars, &registry) {
                 output.say(&bar);
             }
             warn_of_rings(&registry, |one, _| *one == arguments.federation, output)?;
@@ -85,15 +84,12 @@ pub(crate) fn run(context: &Context, command: &Command, output: Output) -> Resul
         Command::Risk(arguments) => {
             let registry = arguments.registry.open(context)?;
             let (proposal, approver) = (arguments.proposal.find(&registry)?, arguments.approver.clone());
-            let risk: AsOf<WithBars<RiskAnswer>> = registry.ask(&Query::Risk { proposal, approver })?;
-            output.result(&risk, || describe_risk(&risk.answer.figures));
-            match &risk.answer.bars {
-                Some(bars) => bars::after_deal(bars, &registry).iter().for_each(|bar| output.say(bar)),
-                None => output.complain(
-                    "this node is too old to forecast whether the next deal is refused: use --log and --council instead of --node",
-                ),
+            let risk: AsOf<RiskAnswer> = registry.ask(&Query::Risk { proposal, approver })?;
+            output.result(&risk, || describe_risk(&risk.answer));
+            for bar in bars::after_deal(risk.answer.bars.as_deref().unwrap_or_default(), &registry) {
+                output.say(&bar);
             }
-            warn_of_uncounted_risks(&registry, proposal, &[risk.answer.figures], output)?;
+            warn_of_uncounted_risks(&registry, proposal, &[risk.answer], output)?;
         }
     }
     Ok(())
@@ -123,7 +119,7 @@ fn warn_of_rings(
     matters: impl Fn(&FederationId, &FederationId) -> bool,
     output: Output,
 ) -> Result<(), Failure> {
-    for (one, other) in registry.ask::<WholeCollusionReport>(&Query::Collusion)?.answer.behind_strangers {
+    for (one, other) in registry.ask::<CollusionReport>(&Query::Collusion)?.answer.behind_strangers {
         if matters(&one, &other) || matters(&other, &one) {
             output.complain(&format!(
                 "the report lists {one} and {other} as a ring: their deals also name strangers, and these \
@@ -134,8 +130,8 @@ fn warn_of_rings(
     Ok(())
 }
 
-fn describe(report: &AsOf<WholeCollusionReport>) -> String {
-    let CollusionReport { federations, window_days, health, rings } = &report.answer.report;
+fn describe(report: &AsOf<CollusionReport>) -> String {
+    let CollusionReport { federations, window_days, health, rings, .. } = &report.answer;
     let mut text = format!(
         "{health}: {} over {}, {}",
         counts::counted(federations, "federation", "federations"),
@@ -152,7 +148,7 @@ fn describe(report: &AsOf<WholeCollusionReport>) -> String {
 }
 
 fn describe_partners(report: &ReciprocityReport) -> String {
-    let ReciprocityReport { federation, window_days, partners } = report;
+    let ReciprocityReport { federation, window_days, partners, .. } = report;
     if partners.is_empty() {
         return format!(
             "the registry counts no deal between {federation} and a partner in the last {window_days} days"

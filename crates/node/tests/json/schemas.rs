@@ -8,14 +8,14 @@ use crate::json::shape::{Field, Shape};
 /// The names of schemas, with their types. Other objects are described where they are used.
 const SCHEMAS: &[(&str, &str)] = &[
     ("Receipt", "api::ReceiptAnswer"),
-    ("ProvenSubject", "api::SubjectAnswer"),
+    ("ProvenSubject", "api::ProvenSubject"),
     ("Accepted", "http::Answer.Accepted"),
     ("Refused", "http::Answer.Refused"),
     ("Result", "http::Answer"),
-    ("Found", "api::SearchAnswer"),
+    ("Found", "api::Found"),
     ("FoundAttestation", "api::FoundAttestation"),
     ("Problem", "http::Problem"),
-    ("Status", "api::NodeStatus"),
+    ("Status", "api::Status"),
     ("Publishing", "api::PublishingStatus"),
     ("MemberStatus", "api::MemberStatus"),
     ("Mirrors", "server::MirrorsShown"),
@@ -43,11 +43,11 @@ const SCHEMAS: &[(&str, &str)] = &[
     ("ApprovalShown", "api::ApprovalShown"),
     ("RejectionShown", "api::RejectionShown"),
     ("TestimonyShown", "api::TestimonyShown"),
-    ("RequirementsShown", "api::AsOf<api::RequirementsWithVote>"),
-    ("CollusionReport", "api::AsOf<api::WholeCollusionReport>"),
-    ("ReciprocityReport", "api::AsOf<api::WithBars<api::ReciprocityReport>>"),
+    ("RequirementsShown", "api::AsOf<api::RequirementsShown>"),
+    ("CollusionReport", "api::AsOf<api::CollusionReport>"),
+    ("ReciprocityReport", "api::AsOf<api::ReciprocityReport>"),
     ("PartnerReport", "api::PartnerReport"),
-    ("RiskAnswer", "api::AsOf<api::WithBars<api::RiskAnswer>>"),
+    ("RiskAnswer", "api::AsOf<api::RiskAnswer>"),
     ("GraphFederation", "trust::GraphFederation"),
     ("GraphTrust", "trust::GraphTrust"),
     ("TrustGraph", "api::AsOf<trust::TrustGraph>"),
@@ -63,8 +63,8 @@ const SCHEMAS: &[(&str, &str)] = &[
     ("TopicBulletins", "api::TopicBulletinsJson"),
     ("Price", "api::PriceJson"),
     ("Upload", "api::UploadTermsJson"),
-    ("MessageTerms", "api::SourceTermsJson"),
-    ("Received", "api::WrittenJson"),
+    ("MessageTerms", "api::MessageTermsJson"),
+    ("Received", "api::ReceivedJson"),
     ("Following", "api::FollowingStatus"),
     ("PhotoSigners", "api::PhotoSigners"),
     ("RedactedEntry", "api::RedactedEntry"),
@@ -90,8 +90,8 @@ pub(crate) fn renew(description: &str) -> String {
 fn as_served(schema: &str, shape: Shape) -> Shape {
     let Shape::Object { comment, fields } = shape else { return shape };
     let narrowed = |field: Field| match (schema, field.name.as_str()) {
-        // Clients read the answers of earlier versions with the same type.
-        ("MessageTerms", "max_message" | "max_file" | "time") => field.required(),
+        // `jurat dm address` prints the same type without them.
+        ("MessageTerms", "max_file" | "time") => field.required(),
         ("TakenRecords", "records") => {
             let variant = |name: &str| (name.into(), Shape::of(&format!("http::Answer.{name}")));
             let variants = ["Accepted", "Refused"].map(variant).into();

@@ -227,6 +227,9 @@ pub struct NoteJson {
     /// Members that were removed.
     #[serde(skip_serializing_if = "Vec::is_empty", default)]
     pub removed: Vec<String>,
+    /// Only if the author's key is reported stolen: the name of that key's rightful owner. A thief may have written this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stolen_key_of: Option<String>,
 }
 
 impl NoteJson {
@@ -420,6 +423,7 @@ impl ExchangeThread {
             reply_to: None,
             added: Vec::new(),
             removed: Vec::new(),
+            stolen_key_of: self.stolen_key_of(&note.by),
         };
         if let Some((attachment, _)) = note.attachment(false) {
             return NoteJson {

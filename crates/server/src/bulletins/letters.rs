@@ -18,7 +18,6 @@ use super::{
     ExchangeThread,
     drafts::{Draft, Packed},
     seconds,
-    thefts::Marked,
 };
 
 /// Size of the contents in one answer from which sealed files are left out, in bytes.
@@ -93,6 +92,9 @@ pub struct LetterJson {
     /// Location of its commitment in the log, if the council has ordered it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ordered: Option<OrderedJson>,
+    /// Only if the author's key is reported stolen: the name of that key's rightful owner. A thief may have written this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stolen_key_of: Option<String>,
 }
 
 impl LetterJson {
@@ -272,11 +274,7 @@ impl ExchangeThread {
         letter.content = content.map(|content| BASE64.encode(&content));
     }
 
-    pub(super) fn marked_head(&self, exchange: &BulletinExchange, letter: &LetterHead) -> Marked<LetterJson> {
-        Marked { item: self.head(exchange, letter), stolen_key_of: self.stolen_key_of(&letter.from) }
-    }
-
-    fn head(&self, exchange: &BulletinExchange, letter: &LetterHead) -> LetterJson {
+    pub(super) fn head(&self, exchange: &BulletinExchange, letter: &LetterHead) -> LetterJson {
         let (length, file, reply_to) = match exchange.mail().attachment(&letter.id) {
             Some((file, _)) => {
                 (usize::try_from(file.content.length).unwrap_or(usize::MAX), file.name, file.reply_to)
@@ -303,6 +301,7 @@ impl ExchangeThread {
                 leaf_hash: leaf_hash(&order),
                 time: self.commitments.time_of(index).map(|time| rfc3339_seconds(time.0 / 1_000)),
             }),
+            stolen_key_of: self.stolen_key_of(&letter.from),
         }
     }
 }
@@ -333,6 +332,7 @@ mod tests {
                 reply_to: None,
                 content: None,
                 ordered: Some(ordered),
+                stolen_key_of: None,
             };
             assert_eq!(letter.arrived_late(), letter.ordered_late());
             letter.ordered_late().map(str::to_owned)

@@ -18,7 +18,6 @@ use super::{
     Bulletins, GateAnswer, GateJson, GateRequest, LetterJson, NoteJson, PlacedNoteJson,
     owner_http::{ask_gates, letters, notes},
     owner_streams::Outflow,
-    thefts::Marked,
 };
 
 /// Interval at which a stream looks for letters without a notification. It sends a comment if there are none,
@@ -57,12 +56,11 @@ impl Told {
     async fn messages(&mut self, bulletins: &Arc<Bulletins>) -> String {
         let Ok(letters) = letters(bulletins).await else { return String::new() };
         // A message that arrives later is new, even if another reader was faster.
-        let is_new = |Marked { item: letter, .. }: &&Marked<LetterJson>| {
+        let is_new = |letter: &&LetterJson| {
             self.messages.as_ref().map_or(letter.read.is_none(), |known| !known.contains(&letter.id))
         };
-        let text =
-            letters.iter().filter(is_new).map(|letter| event("message", &letter.item.id, letter)).collect();
-        self.messages = Some(letters.into_iter().map(|letter| letter.item.id).collect());
+        let text = letters.iter().filter(is_new).map(|letter| event("message", &letter.id, letter)).collect();
+        self.messages = Some(letters.into_iter().map(|letter| letter.id).collect());
         text
     }
 
@@ -77,11 +75,11 @@ impl Told {
             let after = self.posts.entry(id.clone()).or_insert(read);
             while let Ok(notes) = notes(bulletins, id.clone(), *after).await {
                 let Some(last) = notes.last() else { break };
-                *after = last.item.number;
-                for Marked { item, stolen_key_of } in notes {
-                    let note = NoteJson { content: None, ..item };
-                    let item = PlacedNoteJson { gate: &id, name: &name, note: &note };
-                    text += &event("post", &format!("{id}-{}", note.number), &Marked { item, stolen_key_of });
+                *after = last.number;
+                for note in notes {
+                    let note = NoteJson { content: None, ..note };
+                    let placed = PlacedNoteJson { gate: &id, name: &name, note: &note };
+                    text += &event("post", &format!("{id}-{}", note.number), &placed);
                 }
             }
         }

@@ -28,8 +28,7 @@ use super::{
     owner::TOO_MANY,
     owner_events::events,
     owner_streams::{Inflow, body_of},
-    reader_requests::{HeldFile, HeldNote, ReaderAnswer, ReaderRequest, Selection},
-    thefts::Marked,
+    reader_requests::{HeldFile, ReaderAnswer, ReaderRequest, Selection},
 };
 use crate::wording::is_temporary;
 
@@ -169,20 +168,20 @@ struct Which {
 async fn messages(
     State(bulletins): Owner,
     Query(Which { all }): Query<Which>,
-) -> Result<Json<Vec<Marked<LetterJson>>>, Problem> {
+) -> Result<Json<Vec<LetterJson>>, Problem> {
     let mut letters = letters(&bulletins).await?;
-    letters.retain(|letter| all || letter.item.read.is_none());
+    letters.retain(|letter| all || letter.read.is_none());
     Ok(Json(letters))
 }
 
-pub(super) async fn letters(bulletins: &Bulletins) -> Result<Vec<Marked<LetterJson>>, Problem> {
+pub(super) async fn letters(bulletins: &Bulletins) -> Result<Vec<LetterJson>, Problem> {
     match ask_reader(bulletins, ReaderRequest::Letters).await? {
         ReaderAnswer::Letters(letters) => Ok(letters.into_iter().map(|(letter, _)| letter).collect()),
         _ => Ok(Vec::new()),
     }
 }
 
-async fn find(bulletins: &Bulletins, id: String) -> Result<Marked<LetterJson>, Problem> {
+async fn find(bulletins: &Bulletins, id: String) -> Result<LetterJson, Problem> {
     let not_found = |reason| refusal(StatusCode::NOT_FOUND, "no such message", reason);
     let found = match bulletins.reader_asks(ReaderRequest::WholeLetter(id)).await.ok_or_else(stopping)? {
         ReaderAnswer::Letters(mut letters) => letters.pop(),
@@ -193,10 +192,7 @@ async fn find(bulletins: &Bulletins, id: String) -> Result<Marked<LetterJson>, P
 }
 
 /// `GET /v1/messages/{id}`: a message. This does not mark it as read.
-async fn message(
-    State(bulletins): Owner,
-    Path(id): Path<String>,
-) -> Result<Json<Marked<LetterJson>>, Problem> {
+async fn message(State(bulletins): Owner, Path(id): Path<String>) -> Result<Json<LetterJson>, Problem> {
     find(&bulletins, id).await.map(Json)
 }
 
@@ -216,7 +212,7 @@ async fn post_content(
 async fn content_of(bulletins: &Bulletins, request: ReaderRequest) -> Result<Response, Problem> {
     let not_found = |reason: String| refusal(StatusCode::NOT_FOUND, "no such message", reason);
     let found = match bulletins.reader_asks(request).await.ok_or_else(stopping)? {
-        ReaderAnswer::Letters(mut letters) => letters.pop().map(|(letter, file)| (letter.item.content, file)),
+        ReaderAnswer::Letters(mut letters) => letters.pop().map(|(letter, file)| (letter.content, file)),
         ReaderAnswer::Notes(mut notes) => {
             notes.pop_if(|held| held.note.kind == "post").map(|held| (held.note.content, held.file))
         }
@@ -244,13 +240,13 @@ async fn content_of(bulletins: &Bulletins, request: ReaderRequest) -> Result<Res
 
 /// `POST /v1/messages/{id}/read`: marks a message as read.
 async fn read(State(bulletins): Owner, Path(id): Path<String>) -> Result<StatusCode, Problem> {
-    let id = find(&bulletins, id).await?.item.id;
+    let id = find(&bulletins, id).await?.id;
     ask(&bulletins, OwnerRequest::HasRead { id }).await.map(|_| StatusCode::NO_CONTENT)
 }
 
 /// `DELETE /v1/messages/{id}`: erases a message.
 async fn erase(State(bulletins): Owner, Path(id): Path<String>) -> Result<StatusCode, Problem> {
-    let id = find(&bulletins, id).await?.item.id;
+    let id = find(&bulletins, id).await?.id;
     ask(&bulletins, OwnerRequest::Forget { id }).await.map(|_| StatusCode::NO_CONTENT)
 }
 
@@ -349,18 +345,13 @@ async fn posts(
     State(bulletins): Owner,
     Path(gate): Path<String>,
     Query(After { after }): Query<After>,
-) -> Result<Json<Vec<Marked<NoteJson>>>, Problem> {
+) -> Result<Json<Vec<NoteJson>>, Problem> {
     notes(&bulletins, gate, after).await.map(Json)
 }
 
-pub(super) async fn notes(
-    bulletins: &Bulletins,
-    gate: String,
-    after: u64,
-) -> Result<Vec<Marked<NoteJson>>, Problem> {
-    let marked = |held: HeldNote| Marked { item: held.note, stolen_key_of: held.stolen_key_of };
+pub(super) async fn notes(bulletins: &Bulletins, gate: String, after: u64) -> Result<Vec<NoteJson>, Problem> {
     match ask_reader(bulletins, ReaderRequest::Notes(gate, Selection::After(after))).await? {
-        ReaderAnswer::Notes(notes) => Ok(notes.into_iter().map(marked).collect()),
+        ReaderAnswer::Notes(notes) => Ok(notes.into_iter().map(|held| held.note).collect()),
         _ => Ok(Vec::new()),
     }
 }

@@ -11,7 +11,7 @@ use super::{
     ExchangeThread, LetterJson, NoteJson, OwnerRequest,
     gate_requests::{READ_BYTES, text},
     health::{Health, SentReport},
-    thefts::{Marked, marked_name},
+    thefts::marked_name,
 };
 use crate::batches::StoredBatch;
 
@@ -67,7 +67,7 @@ pub enum ReaderAnswer {
     /// What a sender should know.
     Outlook(Outlook),
     /// Letters, without the content of sealed files.
-    Letters(Vec<(Marked<LetterJson>, Option<HeldFile>)>),
+    Letters(Vec<(LetterJson, Option<HeldFile>)>),
     /// Notes of a gate.
     Notes(Vec<HeldNote>),
     /// The numbers of the notes that stay unread.
@@ -130,7 +130,7 @@ pub struct HeldNote {
     pub file: Option<HeldFile>,
     /// Number of its author's posts that are known to be missing before it.
     pub missing: u32,
-    /// Only if its author's key is reported stolen: the name of that key's rightful owner.
+    /// The note's mark of a theft, which nodes and commands of 0.1.6 have only here.
     #[serde(default)]
     pub stolen_key_of: Option<String>,
 }
@@ -143,8 +143,7 @@ impl ExchangeThread {
         now: Now,
     ) -> Result<ReaderAnswer, String> {
         let find = |gate: &str| exchange.gates().find(gate).map_err(text);
-        let shown =
-            |letter: &LetterHead| (self.marked_head(exchange, letter), self.file_of(exchange, letter));
+        let shown = |letter: &LetterHead| (self.head(exchange, letter), self.file_of(exchange, letter));
         let list = |is_arriving| {
             let mut letters = self.heads(exchange)?;
             letters.retain(|letter| self.is_arriving(exchange, letter) == is_arriving);
@@ -152,7 +151,7 @@ impl ExchangeThread {
         };
         let show = |id: &str, limit| {
             let (mut letter, file) = shown(&self.find_letter(exchange, id)?);
-            self.add_content(&mut letter.item, exchange, limit);
+            self.add_content(&mut letter, exchange, limit);
             Ok::<_, String>(ReaderAnswer::Letters(vec![(letter, file)]))
         };
         Ok(match request {

@@ -91,7 +91,9 @@ impl Standing {
         if let Some(refusal) = self.guest().and_then(|guest| guest.following.contacts.refusal()) {
             return Err(format!("nothing was sent: {refusal}"));
         }
-        if self.member().is_some_and(|member| member.detail().recovery.copying.as_deref() == Some("entries"))
+        if self
+            .member()
+            .is_some_and(|member| member.detail().status.recovery.copying.as_deref() == Some("entries"))
         {
             return Err(
                 "nothing was sent: this node is still copying the log, which may report a key as stolen"

@@ -21,21 +21,9 @@ use jurat_trust::{
     KeyReport, OrderedTime, Revoker,
     standing::{Standing, Topic},
 };
-use serde::{Deserialize, Serialize};
 use tracing::warn;
 
 use super::{Bulletins, ExchangeThread};
-
-/// A letter or a post with the mark of a theft, for which the public types have no field.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct Marked<T> {
-    /// The letter or post.
-    #[serde(flatten)]
-    pub item: T,
-    /// Only if the author's key is reported stolen: the name of that key's rightful owner.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub stolen_key_of: Option<String>,
-}
 
 /// Returns a correspondent's name for people, with the mark of a theft.
 #[must_use]

@@ -10,7 +10,7 @@ use axum::{
     response::{IntoResponse, Response},
     routing::{get, post},
 };
-use jurat_api::{NodeStatus, counts};
+use jurat_api::counts;
 use jurat_crypto::Digest;
 use jurat_engine::DiskSpace;
 use jurat_http::{Lane, Problem, Reads};
@@ -193,7 +193,7 @@ impl std::fmt::Debug for FollowerMetrics {
 impl Collector for FollowerMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), std::fmt::Error> {
         let following = &self.0;
-        let NodeStatus { status, problems, .. } = following.whole_status();
+        let status = following.whole_status();
         let lag = status.following.and_then(|following| following.lag);
         let own = [
             ("log_size", "Entries in the log", status.log_size),
@@ -201,7 +201,7 @@ impl Collector for FollowerMetrics {
             ("epoch", "Epoch of the council", status.epoch),
             ("follower_lag", "Entries that a source has, and this node not yet", lag.unwrap_or(0)),
             ("uptime_seconds", "Seconds since the start", status.uptime),
-            crate::problems::gauge(problems.as_deref()),
+            crate::problems::gauge(&status.problems),
         ];
         metrics::plain_gauges(&mut encoder, own)?;
         writers::disk_metrics(&mut encoder, DiskSpace::of(&following.data), following.lacks_room())?;

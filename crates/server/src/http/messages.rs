@@ -9,9 +9,9 @@ use axum::{
     http::{Request, StatusCode, Uri},
     response::{IntoResponse, Response},
 };
-use jurat_api::{SourceTermsJson, WrittenJson};
+use jurat_api::message_json::{MessageTermsJson, ReceivedJson};
 use jurat_bulletin::{Message, MessageRefusal};
-use jurat_client::{message_json::ReceivedJson, time::rfc3339_seconds};
+use jurat_client::time::rfc3339_seconds;
 use jurat_crypto::Digest;
 use jurat_exchange::{Custody, NotReceived};
 use jurat_http::{Lane, Problem, Reads};
@@ -29,18 +29,18 @@ pub(crate) async fn terms(
     State(shared): State<Arc<Shared>>,
     reads: Reads,
     uri: Uri,
-) -> Result<Json<SourceTermsJson>, Problem> {
+) -> Result<Json<MessageTermsJson>, Problem> {
     let to = uri
         .query()
         .and_then(|query| query.split('&').find_map(|pair| pair.strip_prefix("to="))?.parse().ok());
     let look = move || {
         let bulletins = &shared.bulletins;
-        let message = bulletins.message_terms(to).ok_or_else(|| refused(&NotReceived::Closed))?;
+        let terms = bulletins.message_terms(to).ok_or_else(|| refused(&NotReceived::Closed))?;
         let max_file = Some(bulletins.files.shelf().max_file());
-        Ok(Json(SourceTermsJson {
-            message,
+        Ok(Json(MessageTermsJson {
             max_file,
             time: Some(rfc3339_seconds(bulletins.second().into())),
+            ..terms
         }))
     };
     reads.run(Lane::Mail, look).await
@@ -54,7 +54,7 @@ pub(crate) async fn receive(State(shared): State<Arc<Shared>>, request: Request<
     }
 }
 
-async fn take(shared: &Shared, request: Request<Body>) -> Result<WrittenJson, Problem> {
+async fn take(shared: &Shared, request: Request<Body>) -> Result<ReceivedJson, Problem> {
     let (parts, body) = request.into_parts();
     let (body, room) = shared.council.bodies().read(&parts, body).await?;
     let guest = Message::receiver_of(&body).filter(|to| to != shared.link_key.verifying_key().as_bytes());
@@ -65,8 +65,8 @@ async fn take(shared: &Shared, request: Request<Body>) -> Result<WrittenJson, Pr
         Some(guest) => await_copies(shared, guest, id).await,
         None => None,
     };
-    Ok(WrittenJson {
-        received: ReceivedJson { id: id.to_string() },
+    Ok(ReceivedJson {
+        id: id.to_string(),
         copies: custody.map_or(1, |custody| custody.copies),
         delivered: guest.is_none(),
         members: custody.map(|custody| custody.members),

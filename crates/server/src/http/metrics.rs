@@ -109,11 +109,7 @@ impl Collector for NodeMetrics {
             ("sequence", "Last executed sequence", status.sequence),
             ("stable_sequence", "Last stable checkpoint", status.stable_sequence),
             ("high_watermark", "Highest sequence that is voted on", status.high_watermark),
-            (
-                "has_quorum",
-                "Whether enough members with a vote are connected",
-                shown.status.has_quorum.into(),
-            ),
+            ("has_quorum", "Whether enough members with a vote are connected", shown.has_quorum.into()),
             ("waiting_entries", "Entries that wait to be ordered", status.waiting_entries as u64),
             ("waiting_bytes", "Bytes of entries that wait to be ordered", detail.waiting_bytes as u64),
             (
@@ -272,8 +268,7 @@ impl Collector for NodeMetrics {
         let trips = peers.iter().filter_map(|(_, peer)| Some((peer.name.clone(), peer.round_trip_millis()?)));
         let help = "Shortest of the latest round trips to a member";
         labelled_gauge(&mut encoder, "member_round_trip_milliseconds", help, trips)?;
-        let connected =
-            shown.status.members.iter().map(|member| (member.name.clone(), u64::from(member.connected)));
+        let connected = shown.members.iter().map(|member| (member.name.clone(), u64::from(member.connected)));
         labelled_gauge(&mut encoder, "member_connected", "Whether there is a link to a member", connected)?;
         let history = shared.member.history.borrow().clone();
         let rejoins = history
@@ -291,7 +286,7 @@ impl Collector for NodeMetrics {
         labelled_gauge(&mut encoder, "member_protocol", help, protocol)?;
         let help = "Proposals that wait for this member's vote";
         plain_gauges(&mut encoder, [("waiting_votes", help, super::registry::count_waiting_votes(shared))])?;
-        plain_gauges(&mut encoder, [crate::problems::gauge(shown.problems.as_deref())])?;
+        plain_gauges(&mut encoder, [crate::problems::gauge(&shown.problems)])?;
         super::writers::metrics(&mut encoder, &shared.member)?;
         member_programs(&mut encoder, &status.members)
     }

@@ -165,7 +165,7 @@ pub(crate) fn why_not_ready(shared: &Shared) -> Option<String> {
     if let Some(reason) = detail.lacking_quorum() {
         return Some(reason);
     }
-    if let Some(newest) = detail.recovery.newest_epoch {
+    if let Some(newest) = detail.status.recovery.newest_epoch {
         return Some(format!(
             "catching up from epoch {}, which has ended, to epoch {newest}",
             detail.status.epoch

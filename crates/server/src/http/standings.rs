@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use data_encoding::BASE64;
-use jurat_api::{LastEntry, SubjectAnswer, log_json::ProvenSubject};
+use jurat_api::log_json::{LastEntry, ProvenSubject};
 use jurat_council::standing::standing_in;
 use jurat_crypto::Digest;
 use jurat_http::Problem;
@@ -24,9 +24,9 @@ impl LogView {
         subject: &Digest,
         proven: ProvenSubject,
         rows: u64,
-    ) -> Result<Option<SubjectAnswer>, Problem> {
+    ) -> Result<Option<ProvenSubject>, Problem> {
         if !StandingEntry::reserves(subject) {
-            return Ok(Some(SubjectAnswer { proven, last: None, registry: None, before: Vec::new() }));
+            return Ok(Some(proven));
         }
         if proven.entries > rows {
             return Ok(None);
@@ -38,7 +38,7 @@ impl LogView {
         let last = records.next();
         let has_no_start = last.is_none() && is_start(subject);
         let registry = has_no_start.then(|| self.unchanged_registry(&proven)).flatten();
-        Ok(Some(SubjectAnswer { proven, last, registry, before: records.collect() }))
+        Ok(Some(ProvenSubject { last, registry, before: records.collect(), ..proven }))
     }
 
     /// Returns a subject's last record, and goes on backwards while the records say that a federation has ended.
@@ -85,7 +85,7 @@ impl LogView {
             // The last entry of a full page begins the next one.
             next = if page.len() == MAX_FOUND { page.pop() } else { None };
             for index in page {
-                if entries.len() > SubjectAnswer::MAX_BEFORE {
+                if entries.len() > ProvenSubject::MAX_BEFORE {
                     entries.pop_front();
                 }
                 entries.push_back((index, chain));

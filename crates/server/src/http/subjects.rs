@@ -5,7 +5,7 @@ use axum::{
     extract::{Path, Query, State, rejection::QueryRejection},
     http::StatusCode,
 };
-use jurat_api::SubjectAnswer;
+use jurat_api::log_json::ProvenSubject;
 use jurat_crypto::Digest;
 use jurat_http::{Lane, Problem, Reads};
 use jurat_log::TreeSize;
@@ -26,7 +26,7 @@ pub(crate) async fn proof(
     Path(sha256): Path<String>,
     reads: Reads,
     query: Result<Query<Vec<(String, String)>>, QueryRejection>,
-) -> Result<Json<SubjectAnswer>, Problem> {
+) -> Result<Json<ProvenSubject>, Problem> {
     let (sha256, size) = parse(&sha256, query)?;
     let age = size.map_or(0, |size| log.reader.head().size.value().saturating_sub(size.value()));
 

@@ -5,7 +5,7 @@ use std::{
     time::Duration,
 };
 
-use jurat_api::{NodeStatus, Trouble, Urgency};
+use jurat_api::{Trouble, Urgency, status_json::Status};
 use jurat_log::LeafIndex;
 use jurat_store::DataDir;
 use tokio::{sync::watch, task::spawn_blocking, time::timeout};
@@ -87,7 +87,7 @@ impl MemberProblems {
 
 impl Shared {
     /// Returns the status, with the present problems of the registry and the files unless those are slow to read.
-    pub(crate) async fn fresh_status(self: Arc<Self>) -> NodeStatus {
+    pub(crate) async fn fresh_status(self: Arc<Self>) -> Status {
         tokio::join!(
             self.problems.of_registry.repeat(&self, Self::read_registry),
             self.problems.of_files.repeat(&self, Self::read_files),
@@ -109,7 +109,7 @@ impl Shared {
         // A member that is still copying the log would report the problems of an old registry.
         let detail = self.member.detail();
         let is_current = matches!(detail.status.role.as_str(), "member" | "solo")
-            && detail.recovery.copying.as_deref() != Some("entries");
+            && detail.status.recovery.copying.as_deref() != Some("entries");
 
         let mut found = Vec::new();
         if is_current {
@@ -158,7 +158,7 @@ impl Shared {
     }
 
     /// Returns the status, with the last known problems of the registry and the files.
-    pub(crate) fn status(&self) -> NodeStatus {
+    pub(crate) fn status(&self) -> Status {
         let detail = self.member.detail();
         let mut status = detail.status.clone();
         // The rest of the status may be older. Update the size, so that whoever has a receipt finds the entry counted.
@@ -168,7 +168,7 @@ impl Shared {
         status.alarms = Alarm::texts(&alarms);
         status.publishing = self.publishing.as_ref().map(|publishing| publishing.report().status);
 
-        let mut problems = problems_of_status(&status, &detail.recovery, &alarms);
+        let mut problems = problems_of_status(&status, &alarms);
         if let Some(hung) = self.problems.disk.problem() {
             problems.insert(0, hung);
         } else if let Some(jump) = self.member.clock_jump() {
@@ -206,7 +206,6 @@ impl Shared {
         problems.extend_from_slice(&self.problems.of_files.problems());
         problems.extend(self.problems.deferred.all());
         problems.extend_from_slice(&self.problems.of_registry.problems());
-        let whole = NodeStatus { status, recovery: detail.recovery.clone(), problems: Some(problems) };
-        self.problems.directory.complete(whole)
+        self.problems.directory.complete(Status { problems, ..status })
     }
 }

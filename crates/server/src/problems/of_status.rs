@@ -71,11 +71,8 @@ fn with_doctor(advice: &str) -> String {
 }
 
 /// Returns the problems in a status and its alarms, the likely causes first.
-pub(crate) fn problems_of_status(
-    status: &Status,
-    recovery: &RecoveryStatus,
-    alarms: &[Alarm],
-) -> Vec<Trouble> {
+pub(crate) fn problems_of_status(status: &Status, alarms: &[Alarm]) -> Vec<Trouble> {
+    let recovery = &status.recovery;
     let mut problems = Vec::new();
     if let Some(following) = &status.following {
         problems.extend(sources(following, status.log_size));
@@ -83,7 +80,7 @@ pub(crate) fn problems_of_status(
         let level = if status.has_quorum { Warning } else { Wrong };
         problems
             .extend(status.other_networks().map(|found| level.of("network", found, OTHER_NETWORK_ADVICE)));
-        problems.extend(council(status, recovery, alarms));
+        problems.extend(council(status, alarms));
     }
 
     for name in &recovery.not_cosigning {
@@ -125,7 +122,7 @@ pub(crate) fn problems_of_status(
     problems
 }
 
-fn council(status: &Status, recovery: &RecoveryStatus, alarms: &[Alarm]) -> Option<Trouble> {
+fn council(status: &Status, alarms: &[Alarm]) -> Option<Trouble> {
     let absent = status.members.iter().filter(|member| !member.connected);
     let absent: Vec<&str> = absent.map(|member| member.name.as_str()).collect();
     let connected = status.members.len() - absent.len();
@@ -150,7 +147,7 @@ fn council(status: &Status, recovery: &RecoveryStatus, alarms: &[Alarm]) -> Opti
             "this node was removed from the council",
             with_doctor("it only serves what it has. Its mail stays here, so check that before you stop it"),
         ),
-        _ if !status.has_quorum => Wrong.of("council", count, without_quorum(&status.waiting_for, recovery)),
+        _ if !status.has_quorum => Wrong.of("council", count, without_quorum(&status.waiting_for, &status.recovery)),
         _ if absent.is_empty() => return None,
         _ => Warning.of("council", count, format!("ask the operators of {}", absent.join(", "))),
     })

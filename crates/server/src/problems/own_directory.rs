@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use jurat_api::NodeStatus;
+use jurat_api::status_json::Status;
 
 use super::{Needs, Position, Safeguards, complete_problem, completed};
 use crate::{
@@ -36,14 +36,14 @@ impl OwnDirectory {
     }
 
     /// Completes the commands in a status.
-    pub(crate) fn complete(&self, mut whole: NodeStatus) -> NodeStatus {
+    pub(crate) fn complete(&self, mut status: Status) -> Status {
         let dir = self.is_public.then_some(self.path.as_path());
-        for problem in whole.problems.iter_mut().flatten() {
+        for problem in &mut status.problems {
             complete_problem(&mut problem.found, &mut problem.advice, dir);
         }
-        for alarm in &mut whole.status.alarms {
+        for alarm in &mut status.alarms {
             *alarm = completed(alarm, dir).to_string();
         }
-        whole
+        status
     }
 }

@@ -230,7 +230,7 @@ impl<'a> Collector<'a> {
             if self.contents.proofs.contains_key(&size) {
                 continue;
             }
-            let entries = self.node.proof(&size, &self.lookup.log.checkpoint)?.proven.entries;
+            let entries = self.node.proof(&size, &self.lookup.log.checkpoint)?.entries;
             if let Some(left) = room.checked_sub(entries) {
                 room = left;
                 self.add_with_withdrawals(&size)?;
@@ -259,12 +259,11 @@ impl<'a> Collector<'a> {
             // A request that fails must not leave a pack that looks as if the log had no records.
             for (subject, answer) in recorded.try_iter() {
                 let mut record = answer?;
-                let proven = &mut record.proven;
                 // A reader checks each proof under the pack's own checkpoint.
-                if let Some((proof, _)) = proven.proof.split_once("\n\n") {
-                    proven.proof = format!("{proof}\n");
+                if let Some((proof, _)) = record.proof.split_once("\n\n") {
+                    record.proof = format!("{proof}\n");
                 }
-                proven.sha256 = subject.to_string();
+                record.sha256 = subject.to_string();
                 if has_records {
                     self.contents.records.insert(subject, record);
                 }
@@ -281,7 +280,7 @@ impl<'a> Collector<'a> {
             return Ok(Some(saved));
         }
         for bytes in [manifest::trimmed(&saved), &saved] {
-            if self.node.proof(&Digest::of(bytes), &self.lookup.log.checkpoint)?.proven.entries > 0 {
+            if self.node.proof(&Digest::of(bytes), &self.lookup.log.checkpoint)?.entries > 0 {
                 return Ok(Some(bytes.into()));
             }
         }
@@ -291,7 +290,7 @@ impl<'a> Collector<'a> {
     /// Adds the proof and the receipts of a subject, and returns its attestations. Whether they are complete is
     /// checked afterwards, as a reader would.
     fn add_subject(&mut self, subject: &Digest) -> Result<Vec<Attestation>, Failure> {
-        let proven = self.node.proof(subject, &self.lookup.log.checkpoint)?.proven;
+        let proven = self.node.proof(subject, &self.lookup.log.checkpoint)?;
         let proof = SubjectProof::parse(proven.proof.as_bytes()).map_err(Failure::bad_response)?;
         let first = proof.claim().map(|entries| entries.first.value());
         let count = proof.claim().map_or(0, |entries| entries.count);
@@ -420,7 +419,7 @@ fn indexes_about(
 
 /// Makes the requests of [`Collector::add_subject`], and returns the attestations.
 fn rehearse(lookup: &Lookup, kept: &ReceiptPaths, subject: &Digest) -> Option<Vec<Attestation>> {
-    let proven = lookup.node.proof(subject, &lookup.log.checkpoint).ok()?.proven;
+    let proven = lookup.node.proof(subject, &lookup.log.checkpoint).ok()?;
     let count = usize::try_from(proven.entries).ok()?.min(MAX_PREFETCHED);
     let indexes = indexes_about(&lookup.node, subject, proven.first_index, count).ok()?;
     for index in &indexes {

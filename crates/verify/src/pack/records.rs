@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use data_encoding::BASE64;
-use jurat_api::SubjectAnswer;
+use jurat_api::log_json::ProvenSubject;
 use jurat_crypto::Digest;
 
 const LABEL: &str = "Jurat-Record:";
@@ -11,7 +11,7 @@ const LABEL: &str = "Jurat-Record:";
 const MARK: &str = "Jurat-Keys: recorded";
 
 /// A node's unchecked proofs about the subjects that are reserved for records, by subject.
-pub(crate) type RecordProofs = BTreeMap<Digest, SubjectAnswer>;
+pub(crate) type RecordProofs = BTreeMap<Digest, ProvenSubject>;
 
 /// Returns the lines for `bag-info.txt`.
 pub(super) fn to_lines(proofs: &RecordProofs) -> serde_json::Result<String> {
@@ -34,8 +34,8 @@ pub(super) fn is_marked(text: &[u8]) -> bool {
 pub fn parse_records(info: &[u8]) -> Option<RecordProofs> {
     let mut proofs = RecordProofs::new();
     for value in values_of(info, LABEL) {
-        let proof: SubjectAnswer = serde_json::from_slice(&BASE64.decode(value.as_bytes()).ok()?).ok()?;
-        proofs.insert(proof.proven.sha256.parse().ok()?, proof);
+        let proof: ProvenSubject = serde_json::from_slice(&BASE64.decode(value.as_bytes()).ok()?).ok()?;
+        proofs.insert(proof.sha256.parse().ok()?, proof);
     }
     Some(proofs)
 }
@@ -72,7 +72,7 @@ mod tests {
 
         let edited =
             format!("Source-Organization: The\r\n  Archive\r\n{start}\r\n\t{rest}\r\nPayload-Oxum: 1.1\r\n");
-        assert_eq!(parse_records(edited.as_bytes()).unwrap()[&subject].proven.proof, "the proof");
+        assert_eq!(parse_records(edited.as_bytes()).unwrap()[&subject].proof, "the proof");
         assert!(parse_records(start.as_bytes()).is_none());
     }
 }

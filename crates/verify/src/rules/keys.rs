@@ -8,7 +8,7 @@ pub(crate) mod standings;
 use std::{cell::RefCell, collections::BTreeMap};
 
 use jurat_api::{
-    SubjectAnswer,
+    log_json::ProvenSubject,
     registry_json::{AsOf, KeyShown},
     time::{parse_rfc3339, rfc3339, rfc3339_seconds},
 };
@@ -96,7 +96,7 @@ impl Keys {
     /// Takes the records of standing from `ask`, which returns the unchecked proof about a subject.
     pub(crate) fn prove_with(
         &mut self,
-        ask: impl Fn(&Digest) -> Result<SubjectAnswer, Failure> + Send + 'static,
+        ask: impl Fn(&Digest) -> Result<ProvenSubject, Failure> + Send + 'static,
     ) {
         self.records = Some(Box::new(Records::new(self.checkpoint.clone(), ask)));
     }

@@ -161,9 +161,9 @@ fn await_copy(node: &NodeDir, index: LeafIndex) -> Result<(), Failure> {
     let began = Instant::now();
     crate::runtime()?.block_on(async {
         loop {
-            let obstacle = match status::fetch_whole(&client).await {
-                Ok(whole) if whole.problems.iter().flatten().any(|problem| problem.check == WITHHOLDING_CHECK) => {
-                    let error = whole.status.publishing.and_then(|copy| copy.last_error);
+            let obstacle = match status::fetch(&client).await {
+                Ok(node) if node.problems.iter().any(|problem| problem.check == WITHHOLDING_CHECK) => {
+                    let error = node.publishing.and_then(|copy| copy.last_error);
                     error.unwrap_or_else(|| "the node has not finished".into())
                 }
                 Err(failure) if node.config.publish.is_some() => failure.message().to_owned(),

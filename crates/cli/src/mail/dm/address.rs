@@ -28,6 +28,8 @@ pub(crate) struct Arguments {
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let client = client::for_recipient(&arguments.node, TIMEOUT)?;
     let terms = crate::runtime()?.block_on(ask(&client))?;
+    // These are for a writer who is about to send, not for publishing.
+    let terms = MessageTermsJson { max_file: None, time: None, ..terms };
     output.result(&terms, || format!("{}  {}", terms.address, terms.stamp.describe()));
     Ok(())
 }

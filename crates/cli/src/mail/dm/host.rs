@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use data_encoding::HEXLOWER;
 use hyper::StatusCode;
-use jurat_api::{SourceTermsJson, WrittenJson};
+use jurat_api::message_json::{MessageTermsJson, ReceivedJson};
 use jurat_bulletin::{Effort, Message, Rules};
-use jurat_client::{key_file, message_json::MessageTermsJson, time::parse_rfc3339, without_passwords};
+use jurat_client::{key_file, time::parse_rfc3339, without_passwords};
 use jurat_crypto::{
     Digest, Letter, LetterId, NetworkId, SealingPublicKey, SignedPrekey, SigningKey, VerifyingKey, seal,
 };
@@ -27,10 +27,10 @@ pub(super) const TIMEOUT: Duration = Duration::from_secs(30);
 pub(super) struct Host<'a> {
     pub(super) url: &'a str,
     pub(super) line: Line,
-    pub(super) terms: SourceTermsJson,
+    pub(super) terms: MessageTermsJson,
     pub(super) rules: Rules,
     /// The node's confirmation of the last letter, unless it had that letter already.
-    pub(super) written: Option<WrittenJson>,
+    pub(super) written: Option<ReceivedJson>,
     to: VerifyingKey,
     prekey: SealingPublicKey,
 }
@@ -53,7 +53,7 @@ pub(super) struct Asked<'a> {
 
 pub(super) enum Offer {
     /// The node takes messages for the recipient.
-    Terms(Box<(Line, SourceTermsJson)>),
+    Terms(Box<(Line, MessageTermsJson)>),
     /// The node takes messages only for other addresses.
     Elsewhere(Failure),
     /// The node takes no messages at all. It may be the recipient's.
@@ -75,8 +75,8 @@ impl<'a> Asked<'a> {
         let mut line = Line::new(client::for_recipient(url, TIMEOUT)?, output)?;
         let answer = line.get(&format!("{PATH}?to={address}"))?;
         let is_closed = answer.status == StatusCode::NOT_FOUND;
-        Ok(match parsed::<SourceTermsJson>(answer) {
-            Ok(terms) => match signed_prekey(&terms.message) {
+        Ok(match parsed::<MessageTermsJson>(answer) {
+            Ok(terms) => match signed_prekey(&terms) {
                 Ok(prekey) if prekey.owner() == to => Offer::Terms(Box::new((line, terms))),
                 Ok(prekey) => Offer::Elsewhere(Failure::CheckFailed(format!(
                     "this is not the recipient's node, the address is mistyped, or its guest has been away for too long. \
@@ -94,7 +94,7 @@ impl<'a> Asked<'a> {
     /// Returns the network for which the recipient has signed the prekey that this node offers.
     pub(super) fn signed_network(&self) -> Option<NetworkId> {
         let Offer::Terms(offered) = &self.offer else { return None };
-        Some(offered.1.message.stamp.rules()?.network)
+        Some(offered.1.stamp.rules()?.network)
     }
 }
 
@@ -115,7 +115,7 @@ impl<'a> Host<'a> {
                 return Err(failure);
             }
         };
-        let rules = terms.message.stamp.rules().ok_or_else(unknown)?;
+        let rules = terms.stamp.rules().ok_or_else(unknown)?;
         if let Some(published) = published.filter(|published| !published.is(rules.network)) {
             return Err(Failure::CheckFailed(format!(
                 "{} offers a key for the network {}, not for {published}, so it may be in other hands; nothing was sent to it",
@@ -124,8 +124,8 @@ impl<'a> Host<'a> {
             )));
         }
         check_clock(&terms, times, &rules)?;
-        let prekey = current_key(&signed_prekey(&terms.message)?)?;
-        work.check_price(terms.message.stamp.effort, &rules)?;
+        let prekey = current_key(&signed_prekey(&terms)?)?;
+        work.check_price(terms.stamp.effort, &rules)?;
         Ok(Self { url, line, terms, rules, written: None, to, prekey })
     }
 
@@ -138,7 +138,7 @@ impl<'a> Host<'a> {
         work: &mut Work,
     ) -> Result<Digest, Failure> {
         self.written = None;
-        if let Some(letter) = last.as_ref().filter(|letter| letter.prekey == self.terms.message.prekey) {
+        if let Some(letter) = last.as_ref().filter(|letter| letter.prekey == self.terms.prekey) {
             let answer = self.line.post(PATH, &letter.bytes)?;
             if matches!(answer.status, StatusCode::CREATED | StatusCode::CONFLICT) {
                 self.written = parsed(answer).ok();
@@ -149,7 +149,7 @@ impl<'a> Host<'a> {
         for _ in 0..MOST_STAMPS {
             let letter = last.insert(self.stamped(content, key, work)?);
             let answer = self.line.post(PATH, &letter.bytes)?;
-            let effort = &mut self.terms.message.stamp.effort;
+            let effort = &mut self.terms.stamp.effort;
             match answer.price().filter(|price| price > effort) {
                 Some(price) => *effort = price,
                 // The letter has arrived before, and the line broke during the answer.
@@ -160,23 +160,27 @@ impl<'a> Host<'a> {
                 }
             }
         }
-        Err(Work::outbid(self.terms.message.stamp.effort))
+        Err(Work::outbid(self.terms.stamp.effort))
     }
 
     fn stamped(&self, content: &[u8], key: &SigningKey, work: &mut Work) -> Result<Stamped, Failure> {
         let body = sealed(key, &self.to, &self.prekey, &self.rules, content.to_vec().into())?;
         let message = Message::sign(key, *self.to.as_bytes(), stamp_time(), body, &self.rules);
-        let subject = message.subject(Effort::new(self.terms.message.stamp.effort), &self.rules);
+        let subject = message.subject(Effort::new(self.terms.stamp.effort), &self.rules);
         let stamp = work.stamp(&[subject], &self.rules)?.pop().ok_or_else(unknown)?;
 
         let bytes = message.stamped(&stamp).encode(subject.effort);
-        Ok(Stamped { id: subject.content, bytes, prekey: self.terms.message.prekey.clone() })
+        Ok(Stamped { id: subject.content, bytes, prekey: self.terms.prekey.clone() })
     }
 }
 
 /// Refuses to work if the node would refuse the time of the stamp. The terms were requested and received in these
 /// seconds.
-fn check_clock(terms: &SourceTermsJson, (asked, received): (u32, u32), rules: &Rules) -> Result<(), Failure> {
+fn check_clock(
+    terms: &MessageTermsJson,
+    (asked, received): (u32, u32),
+    rules: &Rules,
+) -> Result<(), Failure> {
     let Some(node) = terms.time.as_deref().and_then(parse_rfc3339).map(|millis| millis / 1000) else {
         return Ok(());
     };

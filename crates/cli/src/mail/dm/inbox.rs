@@ -8,7 +8,7 @@ use std::{
 use clap::Args;
 use jurat_crypto::{Digest, Phrase};
 use jurat_server::{
-    HeldFile, LetterJson, Marked, OwnerAnswer, OwnerRequest, ReaderAnswer, ReaderRequest, marked_name,
+    HeldFile, LetterJson, OwnerAnswer, OwnerRequest, ReaderAnswer, ReaderRequest, marked_name,
 };
 use serde::Serialize;
 
@@ -65,9 +65,6 @@ struct InboxJson<'a> {
     /// Only with `from_anybody`: seven words that stand for the source's key.
     #[serde(skip_serializing_if = "Option::is_none")]
     source_name: Option<String>,
-    /// Only if the author's key is reported stolen: the name of that key's rightful owner. A thief may have written this.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    stolen_key_of: Option<&'a str>,
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
@@ -122,7 +119,7 @@ impl Reader<'_> {
     /// Shows a message. Returns true if the reader has got all that there is of it.
     fn show(&mut self, id: &str) -> Result<bool, Failure> {
         let Self { arguments, output, .. } = *self;
-        let (mut marked, file) = match letters(&arguments.dir, &ReaderRequest::Letter(id.into())) {
+        let (mut letter, file) = match letters(&arguments.dir, &ReaderRequest::Letter(id.into())) {
             // Another reader has erased it.
             Err(Failure::Rejected(reason)) => {
                 output.complain(&reason);
@@ -131,27 +128,25 @@ impl Reader<'_> {
             letters => letters?.pop().ok_or_else(other_answer)?,
         };
         // Another reader has read it since it was listed.
-        if marked.item.read.is_some() && !arguments.all && !arguments.follow {
+        if letter.read.is_some() && !arguments.all && !arguments.follow {
             return Ok(false);
         }
 
-        let mut content = Received::at_node(&arguments.dir, marked.item.content.as_deref(), file.as_ref())?;
+        let mut content = Received::at_node(&arguments.dir, letter.content.as_deref(), file.as_ref())?;
         if arguments.save.is_some() || arguments.exec.is_some() {
             content = content.checked()?;
         }
-        marked.item.content = content.base64();
-        let letter = &marked.item;
-        let stolen_key_of = marked.stolen_key_of.as_deref();
+        letter.content = content.base64();
         let name = letter.file.as_deref();
         let saved = content.save(arguments.save.as_deref(), id, name)?;
 
         if !content.is_here() {
-            output.complain(&describe(&marked, &content, None));
+            output.complain(&describe(&letter, &content, None));
         } else if let Some(command) = &arguments.exec {
             let head = Head {
                 id,
                 from: &letter.from,
-                stolen_key_of,
+                stolen_key_of: letter.stolen_key_of.as_deref(),
                 time: &letter.time,
                 file: name,
                 reply_to: letter.reply_to.as_deref(),
@@ -161,14 +156,14 @@ impl Reader<'_> {
             self.failures += usize::from(!is_handled);
             return Ok(is_handled);
         } else {
-            let shown = InboxJson { letter, source_name: source_name(letter), stolen_key_of };
-            output.result(&shown, || describe(&marked, &content, saved.as_deref()));
+            let shown = InboxJson { letter: &letter, source_name: source_name(&letter) };
+            output.result(&shown, || describe(&letter, &content, saved.as_deref()));
         }
         Ok(saved.is_some() || !content.is_left_out(name, output))
     }
 }
 
-type HeldLetter = (Marked<LetterJson>, Option<HeldFile>);
+type HeldLetter = (LetterJson, Option<HeldFile>);
 
 fn letters(dir: &Path, request: &ReaderRequest) -> Result<Vec<HeldLetter>, Failure> {
     match ask_reader(dir, request)? {
@@ -198,14 +193,13 @@ fn source_name(letter: &LetterJson) -> Option<String> {
 }
 
 /// Formats a message for people.
-fn describe(marked: &Marked<LetterJson>, content: &Received, saved: Option<&Path>) -> String {
-    let letter = &marked.item;
+fn describe(letter: &LetterJson, content: &Received, saved: Option<&Path>) -> String {
     let mut line = format!("{}  {}", short_id(&letter.id), letter.time);
     if let Some(arrived) = letter.arrived_late() {
         line += &format!("  (arrived {arrived})");
     }
     line += &source_name(letter).map_or_else(|| "  ".into(), |name| format!("  {name}  anybody, "));
-    line += &marked_name(&letter.from, marked.stolen_key_of.as_deref());
+    line += &marked_name(&letter.from, letter.stolen_key_of.as_deref());
     if let Some(id) = &letter.reply_to {
         line += &format!("  (answers {})", short_id(id));
     }

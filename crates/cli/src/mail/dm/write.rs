@@ -4,13 +4,12 @@ use std::{cmp::Reverse, io::Read as _, num::NonZeroUsize, path::PathBuf};
 
 use clap::Args;
 use data_encoding::HEXLOWER;
-use jurat_api::WrittenJson;
 use jurat_client::{
     message_json::{MessageTermsJson, ReceivedJson},
     without_passwords,
 };
 use jurat_crypto::{Digest, SigningKey, VerifyingKey};
-use jurat_exchange::{MAX_MESSAGE_BYTES, MAX_SHARED_BYTES, Outgoing};
+use jurat_exchange::{MAX_SHARED_BYTES, Outgoing};
 use serde::Serialize;
 use zeroize::Zeroizing;
 
@@ -23,7 +22,7 @@ use super::{
 use crate::{
     Failure,
     mail::common::{
-        draft::{ContentArguments, too_long},
+        draft::ContentArguments,
         stamping::{Work, unknown},
     },
     shared::{
@@ -86,7 +85,7 @@ pub(crate) struct Arguments {
 #[derive(Debug, Serialize)]
 struct DraftJson {
     #[serde(flatten)]
-    written: WrittenJson,
+    written: ReceivedJson,
     /// Only for a [sealed file](messages.md#files): the number of members to which it was uploaded.
     #[serde(skip_serializing_if = "Option::is_none")]
     file_copies: Option<usize>,
@@ -103,8 +102,8 @@ struct DraftJson {
 
 impl DraftJson {
     fn describe(&self, file: Option<String>) -> String {
-        let WrittenJson { received, copies, delivered, members, until } = &self.written;
-        let mut text = format!("written, {}\n", received.id);
+        let ReceivedJson { id, copies, delivered, members, until } = &self.written;
+        let mut text = format!("written, {id}\n");
         text.extend(file.map(|name| format!("{name}: ")));
         text += &match members.zip(until.as_ref()) {
             _ if *delivered => "delivered: 1 member, the recipient, has opened and stored it".into(),
@@ -192,10 +191,11 @@ impl<'a> Source<'a> {
             .map(|host| &host.terms)
             .max_by_key(|terms| terms.max_file)
             .ok_or_else(unknown)?;
-        let most = if terms.max_file.is_some() { MAX_SHARED_BYTES } else { MAX_MESSAGE_BYTES };
-        let start = Zeroizing::new(next(&mut content, most + 1).map_err(|error| given.unreadable(&error))?);
-        if start.len() > most {
-            let limit = terms.max_file.ok_or_else(|| too_long(most as u64))?;
+        let start = Zeroizing::new(
+            next(&mut content, MAX_SHARED_BYTES + 1).map_err(|error| given.unreadable(&error))?,
+        );
+        if start.len() > MAX_SHARED_BYTES {
+            let limit = terms.max_file.ok_or_else(unknown)?;
             let upload =
                 Upload::new(given, start.as_slice().chain(content), limit, &self.key, self.arguments.to)?;
             let id = self.upload(&upload, words.as_deref())?;
@@ -203,10 +203,8 @@ impl<'a> Source<'a> {
         }
 
         let name = given.file_name();
-        let message = acceptable(
-            &terms.message,
-            Outgoing { content: &start, file: name.as_deref(), ..Outgoing::default() },
-        )?;
+        let message =
+            acceptable(terms, Outgoing { content: &start, file: name.as_deref(), ..Outgoing::default() })?;
         let first = self.send_letter(&message.part(0, None))?;
         for index in 1..message.parts() {
             self.send_letter(&message.part(index, Some(&first)))?;
@@ -217,8 +215,8 @@ impl<'a> Source<'a> {
     /// Sums up what the nodes have said about the last message.
     fn shown(&self, id: Digest, words: Option<String>) -> DraftJson {
         let said = self.hosts.iter().filter_map(|host| host.written.as_ref());
-        let written = WrittenJson {
-            received: ReceivedJson { id: id.to_string() },
+        let written = ReceivedJson {
+            id: id.to_string(),
             copies: said.clone().map(|said| said.copies).fold(1, usize::max),
             delivered: said.clone().map(|said| said.delivered).min().unwrap_or(false),
             members: said.clone().filter_map(|said| said.members).max(),
@@ -228,7 +226,7 @@ impl<'a> Source<'a> {
             written,
             file_copies: None,
             from: HEXLOWER.encode(self.key.verifying_key().as_bytes()),
-            effort: self.hosts.iter().map(|host| host.terms.message.stamp.effort).max().unwrap_or_default(),
+            effort: self.hosts.iter().map(|host| host.terms.stamp.effort).max().unwrap_or_default(),
             attempts: self.work.attempts,
             words,
         }
@@ -249,7 +247,7 @@ impl<'a> Source<'a> {
     /// Sends a letter, with the same stamp to all nodes that take it. Returns its id.
     fn send_letter(&mut self, content: &[u8]) -> Result<Digest, Failure> {
         // A dearer node would refuse a cheaper one's stamp, and the reader would get a second letter.
-        self.hosts.sort_by_key(|host| Reverse(host.terms.message.stamp.effort));
+        self.hosts.sort_by_key(|host| Reverse(host.terms.stamp.effort));
         let mut last = None;
         self.at_each(|host, key, work| host.send_letter(content, &mut last, key, work))
     }
@@ -316,7 +314,7 @@ impl Arguments {
 
 /// Refuses a message that is too large for the node.
 fn acceptable<'a>(terms: &MessageTermsJson, message: Outgoing<'a>) -> Result<Outgoing<'a>, Failure> {
-    let most = terms.max_message.unwrap_or(terms.max_content);
+    let most = terms.max_message;
     let length = message.content.len();
     if length > most {
         return Err(Failure::Rejected(format!(

@@ -85,9 +85,6 @@ struct PostJson<'a> {
     /// Only after a gap: how many of the author's earlier posts are known not to have arrived.
     #[serde(skip_serializing_if = "Option::is_none")]
     missing_before: Option<u32>,
-    /// Only if the author's key is reported stolen: the name of that key's rightful owner. A thief may have written this.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    stolen_key_of: Option<&'a str>,
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
@@ -234,11 +231,12 @@ impl Reader<'_> {
     /// Shows a post or a change. Returns true if the reader has got all that there is of it.
     fn show(&mut self, held: &HeldNote) -> Result<bool, Failure> {
         let Self { arguments, gate, output, .. } = *self;
-        let HeldNote { note, file, missing, .. } = held;
-        let stolen_key_of = held.stolen_key_of.as_deref();
+        let HeldNote { file, missing, .. } = held;
+        let note = &NoteJson { stolen_key_of: held.stolen_key_of.clone(), ..held.note.clone() };
+        let stolen_key_of = note.stolen_key_of.as_deref();
         let author = marked_name(&note.from, stolen_key_of);
         if note.kind != "post" {
-            self.print(note, 0, stolen_key_of, &format!("({})", done(&author, note)));
+            self.print(note, 0, &format!("({})", done(&author, note)));
             return Ok(true);
         }
         if *missing > 0 {
@@ -272,22 +270,16 @@ impl Reader<'_> {
             self.failures += usize::from(!is_handled);
             return Ok(is_handled);
         } else {
-            self.print(
-                &NoteJson { content: content.base64(), ..note.clone() },
-                *missing,
-                stolen_key_of,
-                &said,
-            );
+            self.print(&NoteJson { content: content.base64(), ..note.clone() }, *missing, &said);
         }
         Ok(saved.is_some() || !content.is_left_out(name, output))
     }
 
-    fn print(&self, note: &NoteJson, missing: u32, stolen_key_of: Option<&str>, said: &str) {
+    fn print(&self, note: &NoteJson, missing: u32, said: &str) {
         let placed = PlacedNoteJson { gate: &self.gate.id, name: &self.gate.name, note };
-        self.output.result(
-            &PostJson { placed, missing_before: (missing > 0).then_some(missing), stolen_key_of },
-            || self.line(note, said),
-        );
+        self.output.result(&PostJson { placed, missing_before: (missing > 0).then_some(missing) }, || {
+            self.line(note, said)
+        });
     }
 
     fn line(&self, note: &NoteJson, said: &str) -> String {

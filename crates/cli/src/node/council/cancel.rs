@@ -59,7 +59,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 
     let client = Client::new(&local_url(&config), TIMEOUT)?.alone();
     let runtime = crate::runtime()?;
-    let before = runtime.block_on(status::fetch_whole(&client)).ok();
+    let before = runtime.block_on(status::fetch(&client)).ok();
 
     let file = CallOff::of(&config);
     // An invitation after an earlier call may be dated just after it, even if the clock was set back.
@@ -83,8 +83,8 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 async fn until_dropped(client: &Client) -> Result<(), Failure> {
     let began = Instant::now();
     loop {
-        let node = status::fetch_whole(client).await?;
-        if node.status.members.len() > 1 {
+        let node = status::fetch(client).await?;
+        if node.members.len() > 1 {
             return Err(too_late());
         }
         if node.recovery.invited.is_empty() {

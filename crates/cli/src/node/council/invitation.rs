@@ -5,7 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_api::NodeStatus;
+use jurat_api::status_json::Status;
 use jurat_council::{ChangeRefusal, CouncilChange, CouncilHistory, EpochStep, MembershipChange, Newcomer};
 use jurat_engine::unix_millis;
 use jurat_log::UnixMillis;
@@ -127,9 +127,9 @@ pub(super) async fn conclude(client: &Client, history: &CouncilHistory, limit: D
     let Some(step) = history.growth() else { return };
     let began = Instant::now();
     loop {
-        let has_taken_over = status::fetch_whole(client).await.is_ok_and(|node| {
-            node.status.certified_size > step.size.value()
-                && node.status.members.iter().all(|member| member.connected)
+        let has_taken_over = status::fetch(client).await.is_ok_and(|node| {
+            node.certified_size > step.size.value()
+                && node.members.iter().all(|member| member.connected)
                 && node.recovery.without_vote.is_empty()
         });
         if has_taken_over {
@@ -183,8 +183,7 @@ async fn await_dates(step: &EpochStep, limit: Duration) -> Vec<&Newcomer> {
             }
             match status_of(newcomer).await {
                 None => silent.push(newcomer),
-                Some(node)
-                    if node.status.certified_size > step.size.value() && node.recovery.copying.is_none() => {}
+                Some(node) if node.certified_size > step.size.value() && node.recovery.copying.is_none() => {}
                 Some(_) => busy.push(newcomer),
             }
         }
@@ -199,6 +198,6 @@ async fn await_dates(step: &EpochStep, limit: Duration) -> Vec<&Newcomer> {
     }
 }
 
-async fn status_of(newcomer: &Newcomer) -> Option<NodeStatus> {
-    status::fetch_whole(&Client::new(&newcomer.http.to_string(), PATIENCE).ok()?).await.ok()
+async fn status_of(newcomer: &Newcomer) -> Option<Status> {
+    status::fetch(&Client::new(&newcomer.http.to_string(), PATIENCE).ok()?).await.ok()
 }

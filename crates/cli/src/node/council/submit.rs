@@ -7,7 +7,7 @@ use std::{
 
 use clap::Args;
 use data_encoding::BASE64;
-use jurat_api::{NodeStatus, SubmittedChange, Trouble};
+use jurat_api::{SubmittedChange, Trouble};
 use jurat_client::{
     Request,
     registry_json::{KeyQuery, KeyShown},
@@ -211,14 +211,14 @@ async fn name_laggards(client: &Client, history: &CouncilHistory, output: Output
     let size_at_change = history.steps().last().map_or(0, |step| step.size.value());
     let mut laggards = Vec::new();
     for _ in 0..REPORT_POLLS {
-        let Ok(NodeStatus { status, recovery, .. }) = status::fetch_whole(client).await else { return };
+        let Ok(status) = status::fetch(client).await else { return };
         if status.role == "former member" {
             return output.say(&format!(
                 "note: this node has left the council; 'jurat status' at a member names those who have not reported epoch \
                  {epoch}"
             ));
         }
-        laggards = recovery.in_older_epoch;
+        laggards = status.recovery.in_older_epoch;
         let may_report =
             status.members.iter().any(|member| member.connected && laggards.contains(&member.name));
         if status.certified_size > size_at_change && !may_report {

@@ -88,8 +88,6 @@ pub(super) fn all(node: &NodeDir, passphrase: Option<&[u8]>) -> Result<Vec<Findi
 /// The answers of a running node.
 struct Running {
     status: Status,
-    /// True if the node is stuck in an ended epoch. Its status then lists the present members, unlike its history.
-    is_stuck: bool,
     problems: Vec<Trouble>,
     history: Option<CouncilHistory>,
     /// The terms for writers, in words.
@@ -99,12 +97,11 @@ struct Running {
 fn ask_node(config: &Config) -> Result<Option<Running>, Failure> {
     let client = Client::new(&format!("http://{}", config.http.listen), PATIENCE)?;
     crate::runtime()?.block_on(async {
-        let Ok(whole) = status::fetch_whole(&client).await else { return Ok(None) };
-        let problems = status::problems(&whole);
+        let Ok(status) = status::fetch(&client).await else { return Ok(None) };
+        let problems = status::problems(&status);
         let history = fetch_history(&client).await.ok();
-        let writers = status::writers(&client, &whole).await;
-        let is_stuck = whole.recovery.lacks_confirmation;
-        Ok(Some(Running { status: whole.status, is_stuck, problems, history, writers }))
+        let writers = status::writers(&client, &status).await;
+        Ok(Some(Running { status, problems, history, writers }))
     })
 }
 
@@ -298,8 +295,10 @@ pub(super) fn reach(address: &str) -> io::Result<()> {
 fn members(config: &Config, history: Option<&CouncilHistory>, running: Option<&Running>) -> Vec<Finding> {
     let status = running.map(|running| &running.status);
     let finding = |(name, addresses): (String, Vec<String>)| {
-        if running.is_some_and(|it| it.is_stuck && it.status.members.iter().all(|member| member.name != name))
-        {
+        if running.is_some_and(|it| {
+            it.status.recovery.lacks_confirmation
+                && it.status.members.iter().all(|member| member.name != name)
+        }) {
             return None;
         }
         let is_it = |member: &MemberStatus| member.connected && member.name == name;

@@ -122,7 +122,7 @@ fn has_given_up(node: &NodeDir) -> bool {
     let is_waiting = |problem: &Trouble| problem.check == "enrolment" && !problem.needs_person();
     let problems = || {
         let client = Client::new(&node.url(), ENROLMENT_TIMEOUT).ok()?.alone();
-        crate::runtime().ok()?.block_on(status::fetch_whole(&client)).ok()?.problems
+        crate::runtime().ok()?.block_on(status::fetch(&client)).ok().map(|status| status.problems)
     };
     node.is_running() && problems().is_some_and(|problems| !problems.iter().any(is_waiting))
 }

@@ -2,9 +2,9 @@
 
 use clap::Args;
 use data_encoding::BASE64;
-use jurat_api::{WithBars, counts};
+use jurat_api::counts;
 use jurat_client::registry_json::{
-    AsOf, EligibleWitnesses, ProposalShown, Query, RequirementsWithVote, RiskAnswer, VoteShown, WitnessScore,
+    AsOf, EligibleWitnesses, ProposalShown, Query, RequirementsShown, RiskAnswer, VoteShown, WitnessScore,
 };
 use jurat_trust::{
     Action, Admission, FederationId, Outcome, ProposalId, ProposalStatus,
@@ -43,7 +43,7 @@ pub(crate) struct Arguments {
 #[derive(Debug, Serialize)]
 pub(crate) struct Checked {
     #[serde(flatten)]
-    requirements: AsOf<RequirementsWithVote>,
+    requirements: AsOf<RequirementsShown>,
     /// The federations that may witness a pending proposal, by falling score.
     eligible_witnesses: Vec<WitnessScore>,
     /// The effect of each missing approval on the relation between its giver and the proposer, for a pending
@@ -57,7 +57,7 @@ pub(crate) struct Checked {
 impl Checked {
     /// Asks the registry for the missing parts of a proposal, and for the federations that could give them.
     pub(crate) fn read(registry: &OpenRegistry, proposal: ProposalId) -> Result<Self, Failure> {
-        let requirements: AsOf<RequirementsWithVote> = registry.ask(&Query::Requirements(proposal))?;
+        let requirements: AsOf<RequirementsShown> = registry.ask(&Query::Requirements(proposal))?;
         let mut checked = Self {
             requirements,
             eligible_witnesses: Vec::new(),
@@ -89,7 +89,7 @@ impl Checked {
     }
 
     pub(crate) fn needs(&self) -> &Requirements {
-        &self.requirements.answer.shown.requirements
+        &self.requirements.answer.requirements
     }
 
     pub(crate) fn is_pending(&self) -> bool {
@@ -197,9 +197,9 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     // Votes never count as collusion.
     if checked.is_pending() && checked.vote().is_none() {
         for approver in checked.needs().missing.clone() {
-            let risk = registry.ask::<WithBars<RiskAnswer>>(&Query::Risk { proposal, approver })?.answer;
-            checked.risks.push(risk.figures);
-            barred = risk.bars;
+            let mut risk = registry.ask::<RiskAnswer>(&Query::Risk { proposal, approver })?.answer;
+            barred = risk.bars.take();
+            checked.risks.push(risk);
         }
     }
     output.result(&checked, || describe(&checked));
@@ -225,7 +225,7 @@ fn describe(checked: &Checked) -> String {
     let approvals = checked.ballots().unwrap_or_else(|| {
         format!("\n  approved by  {}\n  missing      {}", list(&needs.approved), list(&needs.missing))
     });
-    let id = &checked.requirements.answer.shown.proposal;
+    let id = &checked.requirements.answer.proposal;
     let mut text = format!("proposal {id}: {}{approvals}\n  witness      {witness}", needs.status);
     if checked.lacks_witness() {
         let eligible = checked.eligible_witnesses.iter();

@@ -2,7 +2,7 @@
 
 use clap::Args;
 use jurat_attest::Signer;
-use jurat_client::registry_json::{Query, RequirementsWithVote, VoteShown};
+use jurat_client::registry_json::{Query, RequirementsShown, VoteShown};
 use jurat_trust::{Act, FederationId, KeyRole, Operation, ProposalId, TeamId};
 
 use super::check::say_what_is_missing;
@@ -64,7 +64,7 @@ impl Answer {
             .ask
             .client(context)?
             .map(|client| if_known(ask_node(&client, &Query::Requirements(proposal))));
-        let known: Option<RequirementsWithVote> = known.transpose()?.flatten();
+        let known: Option<RequirementsShown> = known.transpose()?.flatten();
         let vote = known.as_ref().and_then(|known| known.vote.as_ref());
 
         if let Some(link) = self.lone_link_key(context, vote)? {

@@ -6,7 +6,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use data_encoding::BASE64;
-use jurat_api::SubjectAnswer;
+use jurat_api::log_json::ProvenSubject;
 use jurat_crypto::Digest;
 use jurat_http::{Lane, Problem, Reads};
 use jurat_log::{LeafIndex, SearchTerm, TreeSize};
@@ -72,7 +72,7 @@ struct EntryProof {
 #[derive(Debug, Serialize)]
 struct ListedSubject {
     /// The response of `/api/v1/subjects` at the requested size.
-    proven: SubjectAnswer,
+    proven: ProvenSubject,
     /// Indexes of the subject's first entries; at most 32.
     indexes: Vec<u64>,
 }

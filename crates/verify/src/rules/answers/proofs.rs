@@ -1,7 +1,7 @@
 //! The checks of a node's proofs against a checkpoint.
 
 use data_encoding::BASE64;
-use jurat_api::{LastEntry, log_json::ProvenSubject};
+use jurat_api::log_json::{LastEntry, ProvenSubject};
 use jurat_council::standing::standing_in;
 use jurat_crypto::Digest;
 use jurat_log::{

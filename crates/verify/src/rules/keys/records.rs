@@ -6,7 +6,7 @@ use std::{
 };
 
 use data_encoding::BASE64;
-use jurat_api::{LastEntry, SubjectAnswer};
+use jurat_api::log_json::{LastEntry, ProvenSubject};
 use jurat_council::standing::standing_subject;
 use jurat_crypto::Digest;
 use jurat_log::{BatchStamp, Checkpoint, LeafIndex, SubjectEntries, UnixMillis};
@@ -29,7 +29,7 @@ const MAX_ROTATIONS: usize = 16;
 const MAX_FAILURES: u32 = 16;
 
 /// Returns the unchecked proof about a subject.
-type Ask = dyn Fn(&Digest) -> Result<SubjectAnswer, Failure> + Send;
+type Ask = dyn Fn(&Digest) -> Result<ProvenSubject, Failure> + Send;
 
 /// The records of a log at one certified checkpoint. Each method returns `None` if the source doesn't prove the answer.
 pub(crate) struct Records {
@@ -59,7 +59,7 @@ enum Last {
 impl Records {
     pub(crate) fn new(
         checkpoint: Checkpoint,
-        ask: impl Fn(&Digest) -> Result<SubjectAnswer, Failure> + Send + 'static,
+        ask: impl Fn(&Digest) -> Result<ProvenSubject, Failure> + Send + 'static,
     ) -> Self {
         Self {
             source: Box::new(ask),
@@ -161,17 +161,17 @@ impl Records {
 
     fn prove(&self, topic: &Topic) -> Option<Last> {
         let subject = standing_subject(topic);
-        let SubjectAnswer { proven, last, registry, before } = (self.source)(&subject).ok()?;
+        let proven = (self.source)(&subject).ok()?;
 
         let Some(entries) = entries_in(&proven, &subject, &self.checkpoint).ok()? else {
             return Some(Last::Absent {
-                are_fifth: registry.is_some_and(|input| self.proves_fifth_rules(&input)),
+                are_fifth: proven.registry.is_some_and(|input| self.proves_fifth_rules(&input)),
             });
         };
-        let last = last?;
+        let last = proven.last?;
         let index = LeafIndex::new(last.index).ok()?;
         let record = record_in(&last, &self.checkpoint).filter(|record| record.topic() == *topic);
-        let end = self.end(topic, &last, &before);
+        let end = self.end(topic, &last, &proven.before);
         entries.end_with(last.earlier.parse().ok()?, index).then(|| Last::At {
             index: last.index,
             record: record.map(Box::new),

@@ -288,7 +288,7 @@ impl Lookup {
         let (size, answer) =
             ask(size).or_else(|failure| next_size_in(&failure).map_or(Err(failure), ask)).ok()?;
 
-        let proof = SubjectProof::parse(answer.proven.proof.as_bytes()).ok()?;
+        let proof = SubjectProof::parse(answer.proof.as_bytes()).ok()?;
         let note = Note::parse(proof.checkpoint()?.as_bytes()).ok()?;
         let rule = anchor.rule(checkpoint(proof.checkpoint()?).as_ref()).ok()?.ok()?;
         let endorsement = rule.check(&note).ok()?;

@@ -1,6 +1,10 @@
 //! Searches at a node, and proofs that their results are complete.
 
-use jurat_api::{RedactedEntry, SearchAnswer, SubjectAnswer, log_json::FoundAttestation, url::escape};
+use jurat_api::{
+    RedactedEntry,
+    log_json::{Found, FoundAttestation, ProvenSubject},
+    url::escape,
+};
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::{Checkpoint, LeafIndex};
 use serde::de::DeserializeOwned;
@@ -125,10 +129,9 @@ impl Node {
         while count < limit {
             let wanted = (limit - count).min(MAX_PAGE);
             let from = after.map_or_else(String::new, |after: u64| format!("&after={after}"));
-            let SearchAnswer { found: page, redacted } =
-                self.get(&format!("/api/v1/attestations?{query}&limit={wanted}{from}"))?;
+            let page: Found = self.get(&format!("/api/v1/attestations?{query}&limit={wanted}{from}"))?;
             let mut hits: Vec<_> = page.attestations.into_iter().map(Hit::Served).collect();
-            hits.extend(redacted.into_iter().map(Hit::Redacted));
+            hits.extend(page.redacted.into_iter().map(Hit::Redacted));
             hits.sort_by_key(Hit::index);
             empty_pages += usize::from(hits.is_empty());
             count += hits.len().min(wanted);
@@ -146,12 +149,12 @@ impl Node {
     }
 
     /// Returns the node's proof about a subject, unchecked.
-    pub(crate) fn proof(&self, subject: &Digest, checkpoint: &Checkpoint) -> Result<SubjectAnswer, Failure> {
+    pub(crate) fn proof(&self, subject: &Digest, checkpoint: &Checkpoint) -> Result<ProvenSubject, Failure> {
         self.proof_at(subject, checkpoint.size().value())
     }
 
     /// Like [`proof`](Self::proof), for the log at any certified size.
-    pub(super) fn proof_at(&self, subject: &Digest, size: u64) -> Result<SubjectAnswer, Failure> {
+    pub(super) fn proof_at(&self, subject: &Digest, size: u64) -> Result<ProvenSubject, Failure> {
         self.get(&format!("/api/v1/subjects/{subject}/proof?size={size}"))
     }
 
@@ -163,12 +166,11 @@ impl Node {
 
     /// Returns the list about a subject if the proof alone shows it, since it has no entry or one.
     pub fn short_list(&self, subject: &Digest, checkpoint: &Checkpoint) -> Option<EntryList> {
-        let indexes =
-            match entries_in(&self.proof(subject, checkpoint).ok()?.proven, subject, checkpoint).ok()? {
-                None => Vec::new(),
-                Some(entries) if entries.are(&[entries.first]) => vec![entries.first.value()],
-                Some(_) => return None,
-            };
+        let indexes = match entries_in(&self.proof(subject, checkpoint).ok()?, subject, checkpoint).ok()? {
+            None => Vec::new(),
+            Some(entries) if entries.are(&[entries.first]) => vec![entries.first.value()],
+            Some(_) => return None,
+        };
         Some(EntryList { indexes, shortfall: None })
     }
 
@@ -181,7 +183,7 @@ impl Node {
         checkpoint: &Checkpoint,
     ) -> Result<EntryList, Failure> {
         let size = checkpoint.size().value();
-        let entries = entries_in(&self.proof(subject, checkpoint)?.proven, subject, checkpoint);
+        let entries = entries_in(&self.proof(subject, checkpoint)?, subject, checkpoint);
         let Ok(Some(entries)) = entries else {
             // Either the proof is false, or it shows that there are no entries.
             return Ok(EntryList {

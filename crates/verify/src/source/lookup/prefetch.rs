@@ -83,7 +83,7 @@ impl Lookup {
             let succeeds = |request: &Prefetch| match request {
                 Prefetch::Tile { path, limit } => tiles.clone().fetch(path, *limit).is_ok(),
                 Prefetch::Proof(subject) => node.proof(subject, checkpoint).is_ok_and(|proof| {
-                    proof.proven.entries < 2 || node.entries_about(subject, None, checkpoint).is_ok()
+                    proof.entries < 2 || node.entries_about(subject, None, checkpoint).is_ok()
                 }),
                 Prefetch::List(subject) => node.entries_about(subject, None, checkpoint).is_ok(),
                 Prefetch::Key(key) => records.membership(key).is_some() || !records.has_failed(),

@@ -20,7 +20,7 @@ impl Lookup {
         }
         let checkpoint = &self.log.checkpoint;
         let proof = self.node.proof(subject, checkpoint);
-        let Ok(Some(entries)) = proof.and_then(|proof| entries_in(&proof.proven, subject, checkpoint)) else {
+        let Ok(Some(entries)) = proof.and_then(|proof| entries_in(&proof, subject, checkpoint)) else {
             return EntryList { shortfall: Some(Shortfall::Other), ..list };
         };
 

@@ -1,6 +1,6 @@
 //! A node's unchecked proofs about a subject that is reserved for records of standing.
 
-use jurat_api::{LastEntry, SubjectAnswer};
+use jurat_api::log_json::{LastEntry, ProvenSubject};
 use jurat_crypto::Digest;
 use jurat_log::{Checkpoint, Entry, InclusionProof, LeafIndex, Note, SubjectEntries, TILE_WIDTH};
 
@@ -29,12 +29,12 @@ impl Prover {
     }
 
     /// Asks about a subject. If an earlier record can't be had, only a federation's end stays unproven.
-    pub(crate) fn ask(&self, subject: &Digest) -> Result<SubjectAnswer, Failure> {
+    pub(crate) fn ask(&self, subject: &Digest) -> Result<ProvenSubject, Failure> {
         let mut answer = self.node.proof(subject, &self.checkpoint)?;
         let mut offered = std::mem::take(&mut answer.before).into_iter();
         let is_older_node = offered.len() == 0;
         // A pack keeps the answer, so it gets only entries that are in the log.
-        while answer.before.len() < SubjectAnswer::MAX_BEFORE
+        while answer.before.len() < ProvenSubject::MAX_BEFORE
             && let Some(later) = answer.before.last().or(answer.last.as_ref())
             && record_in(later, &self.checkpoint).is_some_and(|record| record.has_ended())
             && let Some(earlier) = if is_older_node { self.before(subject, later) } else { offered.next() }

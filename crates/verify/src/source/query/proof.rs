@@ -113,6 +113,7 @@ fn fetch_from(
     proven.first_index = entries.map(|entries| entries.first.value());
     proven.entries = entries.map_or(0, |entries| entries.count);
     proven.proof = proof.with_checkpoint(&note).to_string();
+    (proven.last, proven.registry, proven.before) = (None, None, Vec::new());
 
     let staleness = if matches!(at, ProofAt::Size(_)) {
         None
