@@ -20,6 +20,7 @@ mod owner_tcp;
 mod queue;
 pub(crate) mod reader_requests;
 mod recipients;
+pub(crate) mod refusal;
 mod rows;
 mod secret_files;
 mod standing;
@@ -59,11 +60,11 @@ pub use gate_requests::{
     GateAnswer, GateJson, GateRequest, NoteJson, OutcomeJson, PlacedNoteJson, PostedJson,
 };
 pub use letters::{LetterJson, OrderedJson, SentJson};
-pub(crate) use owner::TEMPORARY_REFUSALS;
 pub use owner::{OwnerAnswer, OwnerRequest, socket};
 pub(crate) use owner_access::OwnerAccess;
 use queue::{Job, Queue};
 use reader_requests::{ReaderAnswer, ReaderRequest};
+use refusal::{OwnerRefusal, Unavailable};
 pub(crate) use rows::{Row, row_of};
 pub(crate) use standing::Standing;
 pub(crate) use startup::{check, replace_lost};
@@ -205,7 +206,7 @@ impl Bulletins {
     /// Answers a request of the owner whose content may be a sealed file. Returns `None` if the node is stopping.
     async fn owner_sends(&self, request: OwnerRequest, staged: Option<Staged>) -> Option<OwnerAnswer> {
         if request.encrypts() && !self.has_caught_up().await {
-            return Some(OwnerAnswer::Refused(owner::BEHIND.into()));
+            return Some(OwnerAnswer::Refused(Unavailable::Behind.into()));
         }
         let (asker, answer) = oneshot::channel();
         let is_to_source = matches!(request, OwnerRequest::Answer { .. });
@@ -221,7 +222,7 @@ impl Bulletins {
         Some(answer)
     }
 
-    async fn unless_stuck<T>(&self, answer: impl Future<Output = T>) -> Result<T, String> {
+    async fn unless_stuck<T>(&self, answer: impl Future<Output = T>) -> Result<T, OwnerRefusal> {
         owner::unless_stuck(answer, owner::STILL_BUSY, || self.patience.is_waiting())
             .await
             .map_err(Into::into)

@@ -27,6 +27,9 @@ use crate::{
 pub(crate) use contacts::Contacts;
 use courier::Courier;
 
+/// A member's reason to refuse a guest that is not enrolled yet. In 0.1.6 only these words tell it from a revoked key's
+/// refusal, so they never change.
+pub(crate) const UNVOUCHED: &str = "no federation vouches for the node's key";
 /// Interval at which a guest looks at its sources and its copy of the log.
 const LOOK: Duration = Duration::from_secs(1);
 

@@ -35,7 +35,6 @@ mod startup;
 mod subjects;
 mod succession;
 mod witness;
-mod wording;
 
 pub use addresses::addresses_of_members;
 pub use batches::{BatchFile, StoredBatch, published_batches, read_batches, stored_batches};
@@ -47,6 +46,7 @@ pub use bulletins::{
     files::{FileContent, FileError, Files, MAX_CHUNKS_AT_ONCE, files_dir, intact_chunks, write_chunks},
     health::{Health, LossJson, SentReport, TroubledReader},
     reader_requests::{HeldFile, HeldNote, Outlook, ReaderAnswer, ReaderRequest, Selection},
+    refusal::{OwnerRefusal, Unavailable},
     thefts::marked_name,
 };
 pub use config::{

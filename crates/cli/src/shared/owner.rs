@@ -9,7 +9,9 @@ use std::{
     time::Duration,
 };
 
-use jurat_server::{Outlook, OwnerAnswer, OwnerRequest, ReaderAnswer, ReaderRequest, owner_socket};
+use jurat_server::{
+    Outlook, OwnerAnswer, OwnerRefusal, OwnerRequest, ReaderAnswer, ReaderRequest, owner_socket,
+};
 use serde::{Serialize, de::DeserializeOwned};
 
 use crate::{
@@ -28,8 +30,6 @@ const RECONNECT: Duration = Duration::from_millis(500);
 pub(crate) enum Unserved {
     /// It runs, but can't serve requests at present.
     Unavailable(String),
-    /// It doesn't know the request, for which this is the failure.
-    UnknownRequest(Failure),
     Failed(Failure),
 }
 
@@ -43,7 +43,7 @@ impl From<Unserved> for Failure {
     fn from(unserved: Unserved) -> Self {
         match unserved {
             Unserved::Unavailable(reason) => Self::unreachable(reason),
-            Unserved::UnknownRequest(failure) | Unserved::Failed(failure) => failure,
+            Unserved::Failed(failure) => failure,
         }
     }
 }
@@ -62,17 +62,7 @@ pub(crate) fn ask_reader(dir: &Path, request: &ReaderRequest) -> Result<ReaderAn
 /// Like [`ask_reader`], for a node whose settings differ from those in its directory.
 pub(crate) fn ask_reader_with(node: &NodeDir, request: &ReaderRequest) -> Result<ReaderAnswer, Unserved> {
     let (stream, unreachable) = request_with(node, request)?;
-    reader_answer_on(stream, &unreachable)
-}
-
-fn reader_answer_on(stream: impl BufRead, unreachable: &Unreachable) -> Result<ReaderAnswer, Unserved> {
-    answer_on(stream, unreachable).map_err(|unserved| match unserved {
-        Unserved::UnknownRequest(_) => Unserved::UnknownRequest(Failure::Unsupported(format!(
-            "the node of {} runs an older version than this command; restart it with this program",
-            unreachable.0
-        ))),
-        unserved => unserved,
-    })
+    answer_on(stream, &unreachable)
 }
 
 /// Sends a request, and then its content in the pieces that `read` gives.
@@ -101,13 +91,11 @@ fn answer_on<T: DeserializeOwned>(
     let mut line = String::new();
     stream.read_line(&mut line).map_err(|error| unreachable.no_answer(&error))?;
     if line.trim_start().starts_with(r#"{"refused""#)
-        && let Ok(answer @ OwnerAnswer::Refused(reason)) = &serde_json::from_str(&line)
+        && let Ok(OwnerAnswer::Refused(refusal)) = serde_json::from_str(&line)
     {
-        let failure = Failure::Rejected(reason.clone());
-        return Err(match answer.unavailable() {
-            Some(reason) => Unserved::Unavailable(reason.into()),
-            None if answer.is_of_unknown_request() => Unserved::UnknownRequest(failure),
-            None => failure.into(),
+        return Err(match refusal {
+            OwnerRefusal::Unavailable(cause) => Unserved::Unavailable(cause.to_string()),
+            OwnerRefusal::Other(reason) => Failure::Rejected(reason).into(),
         });
     }
     Ok(serde_json::from_str(&line).map_err(|error| unreachable.no_answer(&error.into()))?)
@@ -235,18 +223,4 @@ fn connect(_: &Path) -> std::io::Result<std::io::Empty> {
 /// Returns the failure for an answer of another kind than the request.
 pub(crate) fn other_answer() -> Failure {
     Failure::BadResponse("the node gave an unexpected answer: does it run a different version?".into())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::{Failure, OwnerAnswer, Unreachable, Unserved, reader_answer_on};
-
-    #[test]
-    fn a_node_that_does_not_know_a_request_is_to_be_restarted() {
-        let line = serde_json::to_vec(&OwnerAnswer::Refused("not a request: missing field".into())).unwrap();
-        let answer = reader_answer_on(line.as_slice(), &Unreachable("node-1".into()));
-        assert!(
-            matches!(answer, Err(Unserved::UnknownRequest(Failure::Unsupported(reason))) if reason.contains("restart it"))
-        );
-    }
 }

@@ -28,6 +28,7 @@ use super::{
     owner_answers::not_erased,
     queue::Job,
     reader_requests::ReaderAnswer,
+    refusal::OwnerRefusal,
     rows::{self, changes},
     secret_files::SecretFiles,
     storage_keys::StorageKeys,
@@ -177,7 +178,10 @@ impl ExchangeThread {
             Job::Owner(_, _, asker) if asker.is_closed() => {}
             Job::Reader(request, asker) => {
                 let answer = self.answer_reader(request, exchange, now);
-                return Some(reply(asker, answer.unwrap_or_else(ReaderAnswer::Refused)));
+                return Some(reply(
+                    asker,
+                    answer.map_err(OwnerRefusal::Other).unwrap_or_else(ReaderAnswer::Refused),
+                ));
             }
             Job::Owner(request, staged, asker) => {
                 exchange.renew_entropy(fresh_entropy());

@@ -32,8 +32,9 @@ use super::{
     Bulletins, GateAnswer, GateRequest, LetterJson, SentJson, owner_http,
     owner_streams::Inflow,
     reader_requests::{ReaderAnswer, ReaderRequest},
+    refusal::{OwnerRefusal, Unavailable},
 };
-use crate::{batches::stored_batches, http::private_metrics, wording::NOT_A_REQUEST};
+use crate::{batches::stored_batches, http::private_metrics};
 #[cfg(not(unix))]
 pub(crate) use unsupported::{
     UnixListener, UnixStream, listen, make_private as make_private_dir, make_private as make_private_file,
@@ -66,21 +67,6 @@ mod unsupported {
 pub(super) const AT_ONCE: usize = 32;
 /// Number of connections beyond the limit that are told why they are refused.
 const SPARE: usize = 32;
-/// The reason for refusing a connection.
-pub(super) const TOO_MANY: &str =
-    "too many commands and scripts are connected to this node: end some, or try again";
-/// The reason for refusing a request while the node stops.
-const STOPPING: &str = "the node stops";
-/// The reasons for giving up on a request.
-const DISK_FULL: &str = "the node's disk is full, so it neither sends nor receives mail: make room; \
-    a request that it has begun takes effect then";
-const STUCK: &str = "the node's mail is stuck, probably on its disk: see `jurat doctor`; \
-    a request that it has begun may still take effect";
-/// The reason for refusing to encrypt something while the node lacks the others' latest batches.
-pub(super) const BEHIND: &str =
-    "nothing was sent: this node is still catching up with the log, which may report a key as stolen";
-/// The reasons for which a request may succeed later.
-pub(crate) const TEMPORARY_REFUSALS: [&str; 5] = [TOO_MANY, STOPPING, DISK_FULL, STUCK, BEHIND];
 /// Number of intervals of [`STILL_BUSY`] for which a request waits.
 const MAX_WAITS: u32 = 15;
 /// Interval at which a command is told that its request is still under way.
@@ -246,7 +232,14 @@ pub enum OwnerAnswer {
     /// Time for which read messages and posts are kept, in seconds.
     ReadLife(u32),
     /// The request was refused, for this reason.
-    Refused(String),
+    Refused(OwnerRefusal),
+}
+
+impl OwnerAnswer {
+    /// Refuses a request for a reason that waiting doesn't remove.
+    pub(super) const fn refused(reason: String) -> Self {
+        Self::Refused(OwnerRefusal::Other(reason))
+    }
 }
 
 /// Returns the path of the owner's socket.
@@ -341,7 +334,7 @@ async fn answer(stream: UnixStream, bulletins: Option<Arc<Bulletins>>) -> io::Re
     let mut line = String::new();
     timeout(PATIENCE, (&mut stream).take(MAX_REQUEST).read_line(&mut line)).await??;
     let Some(bulletins) = bulletins else {
-        return write(&mut stream, &OwnerAnswer::Refused(TOO_MANY.into())).await;
+        return write(&mut stream, &OwnerAnswer::Refused(Unavailable::TooMany.into())).await;
     };
     if let Ok(request) = serde_json::from_str(&line) {
         return answer_command(&mut stream, bulletins, request).await;
@@ -356,10 +349,10 @@ async fn answer(stream: UnixStream, bulletins: Option<Arc<Bulletins>>) -> io::Re
         }
         Ok(request) => {
             let answer = keep_alive(&mut stream, STILL_BUSY, bulletins.owner_asks(request)).await?;
-            let answer = answer.unwrap_or_else(|| OwnerAnswer::Refused(STOPPING.into()));
+            let answer = answer.unwrap_or_else(|| OwnerAnswer::Refused(Unavailable::Stopping.into()));
             timeout(PATIENCE, write(&mut stream, &answer)).await?
         }
-        Err(error) => write(&mut stream, &OwnerAnswer::Refused(format!("{NOT_A_REQUEST}: {error}"))).await,
+        Err(error) => write(&mut stream, &OwnerAnswer::refused(format!("not a request: {error}"))).await,
     }
 }
 
@@ -375,13 +368,13 @@ async fn answer_command(
         let read = spawn_blocking(move || stored_batches(&services.member.reader, from));
         let answer = match keep_alive(stream, STILL_BUSY, read).await?? {
             Ok(batches) => ReaderAnswer::Batches(batches),
-            Err(error) => ReaderAnswer::Refused(error.to_string()),
+            Err(error) => ReaderAnswer::Refused(OwnerRefusal::Other(error.to_string())),
         };
         return timeout(PATIENCE, write(stream, &answer)).await?;
     }
     let ReaderRequest::Stream(request) = request else {
         let answer = keep_alive(stream, STILL_BUSY, bulletins.reader_asks(request)).await?;
-        let answer = answer.unwrap_or_else(|| ReaderAnswer::Refused(STOPPING.into()));
+        let answer = answer.unwrap_or_else(|| ReaderAnswer::Refused(Unavailable::Stopping.into()));
         return timeout(PATIENCE, write(stream, &answer)).await?;
     };
 
@@ -391,8 +384,8 @@ async fn answer_command(
         Err(error) => Err(error),
     };
     let answer = match sent {
-        Ok(answer) => answer.unwrap_or_else(|| OwnerAnswer::Refused(STOPPING.into())),
-        Err(error) => OwnerAnswer::Refused(format!("{error}; nothing was sent")),
+        Ok(answer) => answer.unwrap_or_else(|| OwnerAnswer::Refused(Unavailable::Stopping.into())),
+        Err(error) => OwnerAnswer::refused(format!("{error}; nothing was sent")),
     };
     timeout(PATIENCE, write(stream, &answer)).await?
 }
@@ -402,16 +395,16 @@ pub(super) async fn unless_stuck<T>(
     answer: impl Future<Output = T>,
     interval: Duration,
     is_disk_full: impl Fn() -> bool,
-) -> Result<T, &'static str> {
+) -> Result<T, Unavailable> {
     let mut answer = pin!(answer);
     for _ in 0..MAX_WAITS {
         match timeout(interval, &mut answer).await {
             Ok(answer) => return Ok(answer),
-            Err(_) if is_disk_full() => return Err(DISK_FULL),
+            Err(_) if is_disk_full() => return Err(Unavailable::DiskFull),
             Err(_) => {}
         }
     }
-    Err(STUCK)
+    Err(Unavailable::Stuck)
 }
 
 /// Waits for the result of a request. Meanwhile blanks, which JSON ignores, tell the command that the node is alive.
@@ -441,22 +434,21 @@ pub(super) async fn metrics(bulletins: Arc<Bulletins>) -> OwnerAnswer {
     let read = tokio::task::spawn_blocking(move || private_metrics(bulletins));
     match read.await {
         Ok(Ok(text)) => OwnerAnswer::Metrics(text),
-        Ok(Err(error)) => OwnerAnswer::Refused(error.to_string()),
-        Err(error) => OwnerAnswer::Refused(error.to_string()),
+        Ok(Err(error)) => OwnerAnswer::refused(error.to_string()),
+        Err(error) => OwnerAnswer::refused(error.to_string()),
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::wording::is_temporary;
 
     #[tokio::test]
     async fn a_request_that_is_never_answered_ends_with_a_reason() {
-        for (is_full, reason) in [(true, DISK_FULL), (false, STUCK)] {
+        for (is_full, reason) in [(true, Unavailable::DiskFull), (false, Unavailable::Stuck)] {
             let ended =
                 unless_stuck(std::future::pending::<()>(), Duration::from_millis(1), || is_full).await;
-            assert!(ended == Err(reason) && is_temporary(reason));
+            assert_eq!(ended, Err(reason));
         }
     }
 

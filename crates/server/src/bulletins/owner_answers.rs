@@ -63,7 +63,7 @@ impl ExchangeThread {
                 self.answer_about_gates(request, staged, exchange, now).map(OwnerAnswer::Gate)
             }
         };
-        answered.unwrap_or_else(OwnerAnswer::Refused)
+        answered.unwrap_or_else(OwnerAnswer::refused)
     }
 
     /// Publishes a new prekey if it is time. Its secret is stored first, so that letters sealed to it can be
@@ -109,7 +109,7 @@ impl ExchangeThread {
 
 /// Returns the answer to a request to erase, if the key of the erased items is still on the disk.
 pub(super) fn not_erased(error: &std::io::Error) -> OwnerAnswer {
-    OwnerAnswer::Refused(format!(
+    OwnerAnswer::refused(format!(
         "removed, but still recoverable from the disk: can't replace the key in data/owner/storage-keys: {error}; \
          the node keeps trying"
     ))

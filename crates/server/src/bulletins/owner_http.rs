@@ -25,12 +25,11 @@ use tokio::io::{AsyncRead, AsyncWrite};
 
 use super::{
     Bulletins, GateAnswer, GateRequest, LetterJson, NoteJson, OwnerAnswer, OwnerRequest,
-    owner::TOO_MANY,
     owner_events::events,
     owner_streams::{Inflow, body_of},
     reader_requests::{HeldFile, ReaderAnswer, ReaderRequest, Selection},
+    refusal::{OwnerRefusal, Unavailable},
 };
-use crate::wording::is_temporary;
 
 /// Maximum time for the header of a request.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
@@ -70,7 +69,8 @@ pub(super) fn router(bulletins: Arc<Bulletins>) -> Router {
 }
 
 async fn too_many() -> Problem {
-    Problem::new(StatusCode::SERVICE_UNAVAILABLE, "too many connections", TOO_MANY).retry_after(1)
+    Problem::new(StatusCode::SERVICE_UNAVAILABLE, "too many connections", Unavailable::TooMany.to_string())
+        .retry_after(1)
 }
 
 /// Turns the errors that axum makes itself into problem JSON.
@@ -101,11 +101,13 @@ fn stopping() -> Problem {
 }
 
 /// Returns the problem for a refusal, which has this status and title unless the node is at fault.
-fn refusal(status: StatusCode, title: &'static str, reason: String) -> Problem {
-    if is_temporary(&reason) {
-        return Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not now", reason).retry_after(5);
+fn refusal(status: StatusCode, title: &'static str, refusal: OwnerRefusal) -> Problem {
+    match refusal {
+        OwnerRefusal::Unavailable(cause) => {
+            Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not now", cause.to_string()).retry_after(5)
+        }
+        OwnerRefusal::Other(reason) => Problem::new(status, title, reason),
     }
-    Problem::new(status, title, reason)
 }
 
 type Owner = State<Arc<Bulletins>>;
@@ -188,7 +190,7 @@ async fn find(bulletins: &Bulletins, id: String) -> Result<LetterJson, Problem> 
         ReaderAnswer::Refused(reason) => return Err(not_found(reason)),
         _ => None,
     };
-    found.map(|(letter, _)| letter).ok_or_else(|| not_found(String::new()))
+    found.map(|(letter, _)| letter).ok_or_else(|| not_found(OwnerRefusal::Other(String::new())))
 }
 
 /// `GET /v1/messages/{id}`: a message. This does not mark it as read.
@@ -210,7 +212,7 @@ async fn post_content(
 }
 
 async fn content_of(bulletins: &Bulletins, request: ReaderRequest) -> Result<Response, Problem> {
-    let not_found = |reason: String| refusal(StatusCode::NOT_FOUND, "no such message", reason);
+    let not_found = |reason| refusal(StatusCode::NOT_FOUND, "no such message", reason);
     let found = match bulletins.reader_asks(request).await.ok_or_else(stopping)? {
         ReaderAnswer::Letters(mut letters) => letters.pop().map(|(letter, file)| (letter.content, file)),
         ReaderAnswer::Notes(mut notes) => {
@@ -220,7 +222,7 @@ async fn content_of(bulletins: &Bulletins, request: ReaderRequest) -> Result<Res
         _ => None,
     };
 
-    let body = match found.ok_or_else(|| not_found("no post has this number".into()))? {
+    let body = match found.ok_or_else(|| not_found(OwnerRefusal::Other("no post has this number".into())))? {
         (Some(content), _) => BASE64.decode(content.as_bytes()).ok().map(Body::from),
         (None, Some(HeldFile { state: FileState::Arriving(_), .. })) => {
             return Err(Problem::new(

@@ -11,6 +11,7 @@ use super::{
     ExchangeThread, LetterJson, NoteJson, OwnerRequest,
     gate_requests::{READ_BYTES, text},
     health::{Health, SentReport},
+    refusal::OwnerRefusal,
     thefts::marked_name,
 };
 use crate::batches::StoredBatch;
@@ -81,7 +82,7 @@ pub enum ReaderAnswer {
     /// The request succeeded.
     Done,
     /// The request was refused, for this reason.
-    Refused(String),
+    Refused(OwnerRefusal),
 }
 
 /// What a sender should know.

@@ -20,8 +20,8 @@ use tokio::{
 use super::{Guest, contacts::Trouble, files::Transfers};
 use crate::{
     bulletins::{Bulletins, fresh_entropy, seconds},
+    guest::UNVOUCHED,
     http::{OCTETS, guests::MAX_VISIT_BYTES},
-    wording::is_unvouched,
 };
 
 const PATH: &str = "/api/v1/guests";
@@ -207,11 +207,9 @@ impl Courier {
         let reason: String =
             reason.chars().filter(|letter| !letter.is_control()).take(REASON_CHARS).collect();
         Err(match status {
-            StatusCode::FORBIDDEN if is_unvouched(&reason) => Trouble::Unvouched(reason),
+            StatusCode::FORBIDDEN if reason.contains(UNVOUCHED) => Trouble::Unvouched(reason),
             StatusCode::FORBIDDEN => Trouble::Refused(reason),
-            StatusCode::NOT_FOUND => {
-                failed("it takes no guests: it is not a member, or runs an older program")
-            }
+            StatusCode::NOT_FOUND => failed("it takes no guests: it is not a member"),
             _ => Trouble::Failed(reason),
         })
     }

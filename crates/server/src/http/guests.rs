@@ -19,7 +19,7 @@ use jurat_http::{Lane, Problem, Reads};
 use super::{OCTETS, state::Shared};
 use crate::{
     bulletins::{fresh_entropy, guest_standing, reports_theft, seconds},
-    wording::UNVOUCHED,
+    guest::UNVOUCHED,
 };
 
 /// Maximum size of a request or a reply, in bytes.

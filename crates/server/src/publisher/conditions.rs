@@ -164,11 +164,10 @@ fn is_stored(store: &mut impl Store, name: &str, condition: PutMode) -> Result<b
             Ok(false)
         }
         // An expired token and a broken upload have this status too, and say nothing about the condition.
-        Err(PublishError::Store(_, StoreError::Refused { status: StatusCode::BAD_REQUEST, reason, .. }))
-            if UNKNOWN_CONDITION.iter().any(|code| reason.contains(code)) =>
-        {
-            Ok(false)
-        }
+        Err(PublishError::Store(
+            _,
+            StoreError::Refused { status: StatusCode::BAD_REQUEST, code: Some(code), .. },
+        )) if UNKNOWN_CONDITION.contains(&code.as_str()) => Ok(false),
         response => Ok(response?.is_some()),
     }
 }
@@ -214,6 +213,7 @@ mod tests {
                         let status = StatusCode::TOO_MANY_REQUESTS;
                         let refusal = StoreError::Refused {
                             status,
+                            code: None,
                             reason: String::new(),
                             retry_after: Duration::ZERO,
                         };

@@ -34,8 +34,9 @@ const MAX_REASON: usize = 200;
 /// The reason why a request has failed.
 #[derive(Clone, Debug, thiserror::Error)]
 pub(super) enum StoreError {
+    /// `code` is the store's name for the error, such as `AccessDenied`.
     #[error("the store answers {status}{reason}")]
-    Refused { status: StatusCode, reason: String, retry_after: Duration },
+    Refused { status: StatusCode, code: Option<String>, reason: String, retry_after: Duration },
     #[error("{0}")]
     Other(String),
 }
@@ -108,16 +109,25 @@ impl Transport {
             Next::Elsewhere if status == StatusCode::INTERNAL_SERVER_ERROR => Next::Again,
             next => next,
         };
-        let mut reason = explanation(&String::from_utf8_lossy(answer.body()));
+        let xml = String::from_utf8_lossy(answer.body());
+        let (code, mut reason) = (element(&xml, "Code"), explanation(&xml));
         // A wrong key or signature has this status too, with another code.
-        if status == StatusCode::FORBIDDEN && (reason.is_empty() || reason.starts_with(": AccessDenied")) {
+        if status == StatusCode::FORBIDDEN && (reason.is_empty() || code == Some("AccessDenied")) {
             reason = format!(
                 "{}; the credentials need {}",
                 reason.trim_end_matches('.'),
                 permission_for(request.method())
             );
         }
-        (Err(StoreError::Refused { status, reason, retry_after: retry_after(answer.headers()) }), next)
+        (
+            Err(StoreError::Refused {
+                status,
+                code: code.map(Into::into),
+                reason,
+                retry_after: retry_after(answer.headers()),
+            }),
+            next,
+        )
     }
 
     /// Returns the first result of a request and its repetitions. An overdue request stays open, since it may only be slow.
@@ -216,10 +226,13 @@ fn permission_for(method: &Method) -> &'static str {
 
 /// Extracts the error message from the XML of a store's answer.
 fn explanation(xml: &str) -> String {
-    let part = |name: &str| Some(xml.split_once(&format!("<{name}>"))?.1.split_once("</")?.0);
-    let parts = [part("Code"), part("Message")].into_iter().flatten();
+    let parts = ["Code", "Message"].into_iter().filter_map(|name| element(xml, name));
     let text: String = parts.map(|part| format!(": {part}")).collect();
     text.chars().filter(|char| !char.is_control()).take(MAX_REASON).collect()
+}
+
+fn element<'a>(xml: &'a str, name: &str) -> Option<&'a str> {
+    Some(xml.split_once(&format!("<{name}>"))?.1.split_once("</")?.0)
 }
 
 #[cfg(test)]

@@ -95,7 +95,7 @@ fn tag(content: Option<&Vec<u8>>) -> PutMode {
 fn refused(name: &str, status: StatusCode) -> PublishError {
     PublishError::Store(
         name.into(),
-        StoreError::Refused { status, reason: String::new(), retry_after: Duration::ZERO },
+        StoreError::Refused { status, code: None, reason: String::new(), retry_after: Duration::ZERO },
     )
 }
 
