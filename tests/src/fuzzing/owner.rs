@@ -20,7 +20,7 @@ pub(super) fn request(input: &[u8]) -> Option<()> {
     let again: OwnerRequest = serde_json::from_str(&written).expect("what was written can be read");
     assert_eq!(serde_json::to_string(&again).expect("it is written"), written);
     match request {
-        OwnerRequest::Send { content, ordered, .. } | OwnerRequest::SendMessage { content, ordered, .. } => {
+        OwnerRequest::Send { content, ordered, .. } => {
             if let Ok(content) = data_encoding::BASE64.decode(content.as_bytes()) {
                 send(&content, ordered);
             }
@@ -70,7 +70,7 @@ fn about_gates(request: GateRequest) {
             Ok(id) => assert_eq!(exchange.gates().find(&name), Ok(id)),
             Err(error) => assert!(error == NotDone::Name && GateName::new(&name).is_none()),
         },
-        GateRequest::Post { gate, content } | GateRequest::PostMessage { gate, content, .. } => {
+        GateRequest::Post { gate, content, .. } => {
             let Ok(content) = data_encoding::BASE64.decode(content.as_bytes()) else { return };
             let id = exchange.create_gate("snow", 0).expect("a gate");
             let named = exchange.gates().find(&gate);

@@ -9,7 +9,7 @@ use jurat_exchange::{
     StorageKey,
 };
 use jurat_pbft::{BatchTime, Now, ReplicaId};
-use jurat_server::{GateRequest, OwnerRequest};
+use jurat_server::OwnerRequest;
 use rand::{SeedableRng as _, rngs::StdRng};
 
 const SECONDS: UnixSeconds = UnixSeconds(1_700_000_000);
@@ -135,11 +135,11 @@ fn the_first_storage_key_takes_over_the_letters() {
 
 #[test]
 fn requests_to_send_and_post_need_no_further_fields() {
-    let send = OwnerRequest::Send { to: "ben".into(), content: "YQ==".into(), ordered: true };
-    let post =
-        OwnerRequest::Gate { request: GateRequest::Post { gate: "snow".into(), content: "YQ==".into() } };
-    for request in [send, post] {
-        let read: OwnerRequest = serde_json::from_str(&serde_json::to_string(&request).unwrap()).unwrap();
-        assert_eq!(format!("{read:?}"), format!("{request:?}"));
+    for json in [
+        r#"{"do":"send","to":"ben","content":"YQ==","ordered":true}"#,
+        r#"{"do":"gate","request":{"do":"post","gate":"snow","content":"YQ=="}}"#,
+    ] {
+        let request: OwnerRequest = serde_json::from_str(json).unwrap();
+        assert_eq!(serde_json::to_string(&request).unwrap(), json);
     }
 }

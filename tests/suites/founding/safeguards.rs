@@ -171,17 +171,16 @@ fn only_the_operator_learns_of_the_keys_passphrase() {
 }
 
 #[test]
-fn a_node_of_release_8_can_read_the_record_of_a_newer_backup() {
+fn the_record_of_a_backup_has_its_time_and_place() {
     let press = careful_log();
     let _node = press.start();
     press.run("backup node first").success();
-    let record = || fs::read_to_string(press.node().join("last-backup")).unwrap();
-    assert!(record().contains("made: ") && record().contains("place: "));
+    let record = fs::read_to_string(press.node().join("last-backup")).unwrap();
+    assert!(record.contains("made: ") && record.contains("place: "));
 
-    let run = press.node().join("last-run");
-    fs::write(&run, fs::read_to_string(&run).unwrap().replace("reads_backup_details = true\n", "")).unwrap();
-    press.run("backup node second").success();
-    assert_eq!(record().split_once('\n').unwrap().1, "on another disk: none\n");
+    // The first releases wrote only the sizes.
+    let size = record.lines().next().unwrap();
+    fs::write(press.node().join("last-backup"), format!("{size}\non another disk: none\n")).unwrap();
     assert!(!press.run("doctor node").stdout.contains("overdue"));
 }
 

@@ -226,10 +226,6 @@ fn record_new(node: &NodeDir, backup: &Path, size: Option<u64>, made: u64) -> Re
     if is_off_disk || record.off_disk.is_none() {
         record.place = backup.canonicalize().ok();
     }
-    // An upgraded package leaves the former node running. The file's own time then stands in for the backup's.
-    if node.last_run()?.is_some_and(|run| run.needs_plain_backup_record()) {
-        (record.made, record.place) = (None, None);
-    }
     write_record(config, &record)
 }
 

@@ -170,7 +170,7 @@ pub(crate) fn settings_in_words(settings: &[WriterSetting]) -> String {
     words.collect::<Vec<String>>().join("; ")
 }
 
-/// Asks a member for the terms in force. Followers and earlier programs don't tell.
+/// Asks a member for the terms in force. Followers don't tell.
 pub(crate) async fn fetch(client: &Client) -> Option<WriterPolicy> {
     #[derive(Deserialize)]
     struct Summary {

@@ -9,7 +9,7 @@ use jurat_exchange::{
 };
 use jurat_gates::{GateError, GateId};
 use jurat_pbft::Now;
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde::{Deserialize, Serialize};
 
 use super::{
     ExchangeThread,
@@ -23,7 +23,7 @@ pub(super) const READ_BYTES: usize = 256 << 10;
 
 /// A request about gates. A gate is identified by its name or the beginning of its id.
 #[derive(Debug, Serialize, Deserialize)]
-#[serde(tag = "do", rename_all = "snake_case", remote = "Self", deny_unknown_fields)]
+#[serde(tag = "do", rename_all = "snake_case", deny_unknown_fields)]
 pub enum GateRequest {
     /// Create a gate.
     Create {
@@ -62,17 +62,8 @@ pub enum GateRequest {
         /// The change's id, from the answer to the proposal.
         change: String,
     },
-    /// Post what is neither a file nor a reply.
-    #[serde(skip_deserializing)]
-    Post {
-        /// The gate.
-        gate: String,
-        /// The post's content, in base64.
-        content: String,
-    },
     /// Post to a gate.
-    #[serde(rename = "post")]
-    PostMessage {
+    Post {
         /// The gate.
         gate: String,
         /// The post's content, in base64.
@@ -110,22 +101,6 @@ pub enum GateRequest {
         /// The gate.
         gate: String,
     },
-}
-
-impl Serialize for GateRequest {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        Self::serialize(self, serializer)
-    }
-}
-
-/// [`Post`](Self::Post) and [`PostMessage`](Self::PostMessage) have one name in JSON. The shorter is chosen if it suffices.
-impl<'de> Deserialize<'de> for GateRequest {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        Ok(match Self::deserialize(deserializer)? {
-            Self::PostMessage { gate, content, file: None, reply_to: None } => Self::Post { gate, content },
-            request => request,
-        })
-    }
 }
 
 /// The answer to a request about gates.
@@ -260,7 +235,7 @@ impl ExchangeThread {
         exchange: &mut BulletinExchange,
         now: Now,
     ) -> Result<GateAnswer, String> {
-        if matches!(request, GateRequest::Create { .. } | GateRequest::PostMessage { .. }) {
+        if matches!(request, GateRequest::Create { .. } | GateRequest::Post { .. }) {
             self.standing.check_log()?;
         }
         let find = |exchange: &BulletinExchange, gate: &str| exchange.gates().find(gate).map_err(text);
@@ -309,11 +284,7 @@ impl ExchangeThread {
                     Outcome::Lost => OutcomeJson::Lost,
                 })
             }
-            GateRequest::Post { gate, content } => {
-                let request = GateRequest::PostMessage { gate, content, file: None, reply_to: None };
-                self.answer_about_gates(request, staged, exchange, now)?
-            }
-            GateRequest::PostMessage { gate, content, file, reply_to } => {
+            GateRequest::Post { gate, content, file, reply_to } => {
                 let id = self.post(
                     &find(exchange, &gate)?,
                     Draft { content, staged, file },

@@ -17,7 +17,7 @@ use std::{
 };
 
 use jurat_exchange::MAX_MESSAGE_BYTES;
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde::{Deserialize, Serialize};
 #[cfg(unix)]
 use tokio::net::{UnixListener, UnixStream};
 use tokio::{
@@ -81,21 +81,10 @@ const LOOK_AGAIN: Duration = Duration::from_secs(5);
 
 /// A request of the node's owner.
 #[derive(Debug, Serialize, Deserialize)]
-#[serde(tag = "do", rename_all = "snake_case", remote = "Self", deny_unknown_fields)]
+#[serde(tag = "do", rename_all = "snake_case", deny_unknown_fields)]
 pub enum OwnerRequest {
-    /// Send a message that is neither a file nor a reply.
-    #[serde(skip_deserializing)]
-    Send {
-        /// Name of the recipient.
-        to: String,
-        /// The content, in base64.
-        content: String,
-        /// True if the council has to order a commitment to the message.
-        ordered: bool,
-    },
     /// Send a message.
-    #[serde(rename = "send")]
-    SendMessage {
+    Send {
         /// Name of the recipient; empty for the sender of the message to which this one replies.
         #[serde(default)]
         to: String,
@@ -160,34 +149,15 @@ pub enum OwnerRequest {
     ReadLife,
 }
 
-impl Serialize for OwnerRequest {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        Self::serialize(self, serializer)
-    }
-}
-
-/// [`Send`](Self::Send) and [`SendMessage`](Self::SendMessage) have one name in JSON. The shorter is chosen if it suffices.
-impl<'de> Deserialize<'de> for OwnerRequest {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        Ok(match Self::deserialize(deserializer)? {
-            Self::SendMessage { to, content, ordered, file: None, reply_to: None } => {
-                Self::Send { to, content, ordered }
-            }
-            request => request,
-        })
-    }
-}
-
 impl OwnerRequest {
     /// Returns true if the request encrypts something to other keys.
     pub(super) const fn encrypts(&self) -> bool {
-        use GateRequest::{Invite, Post, PostMessage, Rotate};
+        use GateRequest::{Invite, Post, Rotate};
         matches!(
             self,
             Self::Send { .. }
-                | Self::SendMessage { .. }
                 | Self::Answer { .. }
-                | Self::Gate { request: Invite { .. } | Rotate { .. } | Post { .. } | PostMessage { .. } }
+                | Self::Gate { request: Invite { .. } | Rotate { .. } | Post { .. } }
         )
     }
 

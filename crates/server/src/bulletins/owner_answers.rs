@@ -23,12 +23,7 @@ impl ExchangeThread {
         now: Now,
     ) -> OwnerAnswer {
         let answered = match request {
-            OwnerRequest::Send { to, content, ordered } => {
-                let message =
-                    ToSend { to, draft: Draft { content, staged, file: None }, ordered, reply_to: None };
-                self.send_message(exchange, message, now).map(OwnerAnswer::Sent)
-            }
-            OwnerRequest::SendMessage { to, content, ordered, file, reply_to } => {
+            OwnerRequest::Send { to, content, ordered, file, reply_to } => {
                 let message = ToSend { to, draft: Draft { content, staged, file }, ordered, reply_to };
                 self.send_message(exchange, message, now).map(OwnerAnswer::Sent)
             }

@@ -269,7 +269,7 @@ async fn send(
     Query(Addressed { to, file, reply_to, ordered }): Query<Addressed>,
     body: Body,
 ) -> Result<Response, Problem> {
-    let request = OwnerRequest::SendMessage { to, content: String::new(), ordered, file, reply_to };
+    let request = OwnerRequest::Send { to, content: String::new(), ordered, file, reply_to };
     ask_with(bulletins, request, body).await.map(created)
 }
 
@@ -372,6 +372,6 @@ async fn say(
     Query(Posted { file, reply_to }): Query<Posted>,
     body: Body,
 ) -> Result<Response, Problem> {
-    let request = GateRequest::PostMessage { gate, content: String::new(), file, reply_to };
+    let request = GateRequest::Post { gate, content: String::new(), file, reply_to };
     ask_with(bulletins, OwnerRequest::Gate { request }, body).await.map(created)
 }

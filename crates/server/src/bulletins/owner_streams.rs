@@ -28,7 +28,7 @@ const WAITING_CHUNKS: usize = 8;
 /// Number of bytes that are sealed at once after the first.
 const STEP_BYTES: usize = 1 << 20;
 
-/// Content on its way from the owner. It stays in memory while it could still go to a node of an earlier version.
+/// Content on its way from the owner. It stays in memory until it is too long for a letter.
 pub(super) struct Inflow {
     bulletins: Arc<Bulletins>,
     buffer: Vec<u8>,
@@ -79,11 +79,8 @@ impl Inflow {
         }
 
         if let OwnerRequest::Send { content, .. }
-        | OwnerRequest::SendMessage { content, .. }
         | OwnerRequest::Answer { content, .. }
-        | OwnerRequest::Gate {
-            request: GateRequest::Post { content, .. } | GateRequest::PostMessage { content, .. },
-        } = &mut request
+        | OwnerRequest::Gate { request: GateRequest::Post { content, .. } } = &mut request
         {
             *content = BASE64.encode(&buffer);
         }

@@ -37,9 +37,6 @@ const SIZE_INTERVAL: Duration = Duration::from_secs(1);
 pub struct LastRun {
     /// The directory's canonical path. A copy has another, and must not lead commands to the original's files.
     dir: PathBuf,
-    /// False for release 8 and earlier, which take a record of backups with a time or a place for no record.
-    #[serde(default)]
-    reads_backup_details: bool,
     /// The data's canonical path. A link in the settings may lead elsewhere by the next start.
     #[serde(default)]
     resolved_data: Option<PathBuf>,
@@ -83,7 +80,6 @@ impl LastRun {
         let http = Choice { used: used.http.listen, written: Some(written.http.listen) };
         Ok(Self {
             dir: dir.canonicalize()?,
-            reads_backup_details: true,
             resolved_data: None,
             member: None,
             size: 0,
@@ -128,11 +124,6 @@ impl LastRun {
     /// Returns true if the node that wrote the record is still running.
     pub const fn is_running(&self) -> bool {
         self.is_running
-    }
-
-    /// Returns true if a node is running that can read only the sizes in the record of its backups.
-    pub const fn needs_plain_backup_record(&self) -> bool {
-        self.is_running && !self.reads_backup_details
     }
 
     /// Puts the recorded places into the settings of `dir`. Once the node has stopped, a later edit of `node.toml` prevails.

@@ -31,17 +31,14 @@ const MAX_STEM: usize = 32;
 /// Highest number in the suffix of a suggested id.
 const MAX_SUFFIX: u32 = 9;
 
-/// The fields of a member's summary that call for action. Earlier programs report only the first.
+/// The fields of a member's summary that call for action.
 #[derive(Debug, Deserialize)]
 pub struct Upkeep {
     /// The version of the rules in force.
     pub rules: u8,
     /// Link keys of the members that have no vote, as vkeys.
-    #[serde(default)]
     pub members_without_vote: Vec<String>,
-    #[serde(default)]
     pub(crate) votes_of_former_members: usize,
-    #[serde(default)]
     pub(crate) waiting_votes: Vec<WaitingVote>,
     /// True if a vote on newer rules is under way. Only the node itself knows that.
     #[serde(skip)]

@@ -35,7 +35,7 @@ pub(crate) struct Arguments {
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let request = OwnerRequest::SendMessage {
+    let request = OwnerRequest::Send {
         to: arguments.to.clone().unwrap_or_default(),
         content: String::new(),
         ordered: arguments.ordered,

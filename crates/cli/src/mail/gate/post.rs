@@ -45,7 +45,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         }
         sleep(POLL);
     }
-    let request = GateRequest::PostMessage {
+    let request = GateRequest::Post {
         gate: arguments.gate.clone(),
         content: String::new(),
         file: arguments.content.file_name(),
