@@ -15,7 +15,7 @@ use jurat_store::{Batch, LogEntry, LogStore};
 use jurat_trust::{OrderedTime, Registry};
 
 use super::{Salvage, VerifiedBatches, open_log};
-use crate::{RunError, batches::StoredBatch, council_proofs::fold};
+use crate::{RunError, batches::StoredBatch, replay::fold};
 
 /// Number of entries in a batch whose true end is unknown.
 const BATCH_ENTRIES: u64 = 2048;

@@ -1,17 +1,17 @@
-//! Proofs that members joined a council by a proposal, for histories that were stored without them.
+//! Conversion of data that only earlier releases wrote: histories without the proofs that members joined by a proposal.
 //!
 //! Others accept a step of a council's history only with such a proof. Version 0.1.0 did not store proofs, so
 //! a node creates the missing ones from its log. This happens once, since the history is then stored with
 //! them.
 
-use std::sync::Arc;
-
-use jurat_council::{CouncilHistory, Genesis, judge_evidence};
-use jurat_log::{Entry, LeafIndex, Redaction};
+use jurat_council::{CouncilHistory, Genesis};
+use jurat_log::LeafIndex;
 use jurat_member::Position;
 use jurat_pbft::Sequence;
 use jurat_store::LogReader;
-use jurat_trust::{OrderedTime, Registry, SignedOperation};
+use jurat_trust::OrderedTime;
+
+use crate::replay::fold;
 
 /// Adds the missing proofs to a stored position. Fails with a message if the log doesn't have the required
 /// entries.
@@ -44,31 +44,4 @@ pub fn add_council_proofs(genesis: &Genesis, position: &mut Position, log: &LogR
     }
     position.council = history.encode();
     if history.unproven().is_empty() { Ok(()) } else { Err("the registry was another then".into()) }
-}
-
-/// Applies an entry of the log to the registry.
-pub(crate) fn fold(
-    registry: &mut Registry,
-    history: &CouncilHistory,
-    sequence: &mut Sequence,
-    entry: &[u8],
-) -> Option<()> {
-    if Redaction::decode(entry).is_some() {
-        return Some(());
-    }
-    match Entry::decode(entry).ok()? {
-        Entry::OrderedTime(ordered) => {
-            *sequence = Sequence(ordered.sequence);
-            registry.advance(OrderedTime(ordered.time.0)).ok()?;
-        }
-        Entry::RegistryOperation(operation) => {
-            // The signatures were verified before the entry was logged.
-            let operation = SignedOperation::decode(operation.as_bytes()).ok()?;
-            let operation = Arc::new(operation.assume_checked(registry.network()));
-            let operation = judge_evidence(&operation, history, *sequence);
-            registry.apply(&operation, registry.time()).ok()?;
-        }
-        _ => {}
-    }
-    Some(())
 }
