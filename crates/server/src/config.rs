@@ -161,7 +161,7 @@ impl Config {
         let text = read(path)?;
         toml::from_str(&text).map_err(|error| {
             let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or("");
-            let line = before.matches('\n').count() + 1;
+            let line = leading_blank_lines(path) + before.matches('\n').count() + 1;
             ConfigError::Toml { path: path.into(), line, reason: error.message().replace('\n', ", ") }
         })
     }
@@ -380,6 +380,12 @@ fn read(path: &Path) -> Result<String, ConfigError> {
             .map_err(|error| std::io::Error::new(std::io::ErrorKind::InvalidData, error))
     });
     read.map_err(|error| ConfigError::Read { path: path.into(), error })
+}
+
+/// Returns the number of lines that [`read`] drops before the text.
+fn leading_blank_lines(path: &Path) -> usize {
+    let bytes = read_bounded(path).unwrap_or_default();
+    decode_text(&bytes).map_or(0, |text| text.lines().take_while(|line| line.trim_ascii().is_empty()).count())
 }
 
 #[cfg(test)]

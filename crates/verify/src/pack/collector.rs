@@ -91,8 +91,11 @@ impl<'a> Collector<'a> {
     pub(super) fn prefetch(&self, digests: &[Digest]) {
         let kept = self.kept;
         let mut new = HashSet::new();
-        let digests: Vec<_> =
-            digests.iter().copied().filter(|digest| !self.seen.contains(digest) && new.insert(*digest)).collect();
+        let digests: Vec<_> = digests
+            .iter()
+            .copied()
+            .filter(|digest| !self.seen.contains(digest) && new.insert(*digest))
+            .collect();
         self.lookup.prefetch_with(&digests, |lookup, digest| {
             for statement in rehearse(lookup, kept, digest)? {
                 rehearse(lookup, kept, &withdrawal_subject(&statement))?;
@@ -396,8 +399,7 @@ fn offer_kept(lookup: &Lookup, kept: &ReceiptPaths, index: u64) {
     let is_served = |attestation: &Attestation| {
         let leaf = Entry::Attestation(attestation.clone()).leaf_hash();
         let served = || attestation_in(lookup.log.source.receipt(&leaf).ok()??.into_bytes());
-        lookup.has_leaf(index, &leaf)
-            && served().as_ref() == Some(attestation)
+        lookup.has_leaf(index, &leaf) && served().as_ref() == Some(attestation)
     };
     if let Some(attestation) = read_kept(kept, index).filter_map(attestation_in).find(is_served) {
         lookup.offer(index, &attestation);
