@@ -4,9 +4,30 @@ use crate::json::shape::{Field, Shape};
 
 const MARKER: &str = "<!-- fields of ";
 
-/// Returns the type that the first table in a text describes.
+/// Returns the type that the first table in a text describes. A command may print it `without` some fields.
 pub(crate) fn shape_in(text: &str) -> Option<Shape> {
-    Some(Shape::of(text.split_once(MARKER)?.1.split_once(" -->")?.0))
+    let named = text.split_once(MARKER)?.1.split_once(" -->")?.0;
+    let (path, absent) = named.split_once(" without ").unwrap_or((named, ""));
+    let mut shape = Shape::of(path);
+    absent.split_whitespace().for_each(|field| remove(&mut shape, field));
+    Some(shape)
+}
+
+/// Removes a field such as `risks.bars`.
+fn remove(shape: &mut Shape, path: &str) {
+    match shape {
+        Shape::List(inner) => remove(inner, path),
+        Shape::Object { fields, .. } => {
+            let (name, rest) = path.split_once('.').unwrap_or((path, ""));
+            let place = fields.iter().position(|field| field.name == name).unwrap();
+            if rest.is_empty() {
+                fields.remove(place);
+            } else {
+                remove(&mut fields[place].shape, rest);
+            }
+        }
+        _ => unreachable!("{shape:?} has no field {path}"),
+    }
 }
 
 pub(crate) fn renew(old: &str) -> String {
