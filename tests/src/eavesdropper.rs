@@ -7,8 +7,8 @@ use std::{
     time::Duration,
 };
 
-use jurat_exchange::BulletinMessage;
 use jurat_gossip::SpreadMessage;
+use jurat_mail::BulletinMessage;
 use jurat_member::Frame;
 
 use crate::{

@@ -1,4 +1,4 @@
-//! The bytes of frames. `jurat-exchange` pins each variant of `SpreadMessage`.
+//! The bytes of frames. `jurat-mail` pins each variant of `SpreadMessage`.
 
 use jurat_gossip::{ActionCode, NodeMessage, SpreadMessage, node::Greeting};
 use jurat_pins::{check_enum, digest, key};

@@ -44,7 +44,7 @@ use jurat_client::{key_file, message_json::MessageTermsJson};
 use jurat_codec::DecodeError;
 use jurat_crypto::Digest;
 use jurat_engine::{Clock, MailSink};
-use jurat_exchange::{BulletinExchange, NotReceived};
+use jurat_mail::{BulletinExchange, NotReceived};
 use jurat_pbft::{Now, ReplicaId};
 use jurat_store::WriteMonitor;
 use rand::{SeedableRng, rngs::StdRng};

@@ -26,8 +26,8 @@ use jurat_crypto::{
     CodeSize, Digest, Equihash, Hashcash, Letter, LetterId, NetworkId, ProofOfWork, SealContext, SealingKey,
     SigningKey, TapeHash, TapeSize, WorkFunction, open, seal,
 };
-use jurat_exchange::{BulletinExchange, BulletinMessage, MAX_UNREAD_MESSAGES};
 use jurat_gossip::SpreadMessage;
+use jurat_mail::{BulletinExchange, BulletinMessage, MAX_UNREAD_MESSAGES};
 use jurat_pbft::{BatchTime, Now, ReplicaId};
 use jurat_store::{BulletinChanges, BulletinStore, DataDir, StdFs};
 use rand::{SeedableRng, rngs::StdRng};

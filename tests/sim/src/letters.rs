@@ -15,7 +15,7 @@ use std::{
 use jurat_bulletin::{Rules, UnixSeconds};
 use jurat_codec::{self as codec, EntryBytes};
 use jurat_crypto::{Digest, NetworkId, SigningKey, VerifyingKey};
-use jurat_exchange::{BulletinMessage, Outgoing};
+use jurat_mail::{BulletinMessage, Outgoing};
 use jurat_pbft::ReplicaId;
 
 use self::{
@@ -263,7 +263,7 @@ impl World {
     fn step<T>(
         &mut self,
         member: usize,
-        act: impl FnOnce(&mut jurat_exchange::BulletinExchange, jurat_pbft::Now) -> T,
+        act: impl FnOnce(&mut jurat_mail::BulletinExchange, jurat_pbft::Now) -> T,
     ) -> Option<T> {
         let life = self.nodes[member].life;
         let was_up = self.nodes[member].exchange().is_some();

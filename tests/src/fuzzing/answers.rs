@@ -2,7 +2,7 @@
 
 use jurat_bulletin::UnixSeconds;
 use jurat_crypto::{Digest, NetworkId, Phrase, SigningKey};
-use jurat_exchange::{GateExchange, open_answers, open_gap_notices, open_reports};
+use jurat_mail::{GateExchange, open_answers, open_gap_notices, open_reports};
 use rand::{SeedableRng, rngs::StdRng};
 
 use super::{Seed, fixtures, seed};

@@ -2,7 +2,7 @@
 
 use jurat_codec::{EntryBytes, decode, encode};
 use jurat_crypto::{Digest, Signature};
-use jurat_exchange::BulletinMessage;
+use jurat_mail::BulletinMessage;
 use jurat_member::{
     Checkpoints, Core, Frame, Hello, Keys, Limits, MemberAddress, MemberSignatures, Record, RecoveryMessage,
     Renewal, RollCall, RoundTrips, Sizes, Start, State, StateToStore, Versions,

@@ -8,13 +8,13 @@ use std::{
 use jurat_bulletin::{BoardLimits, Bulletin, BulletinKey, Effort, Posting, Rules, Topic, UnixSeconds};
 use jurat_codec::{EntryBytes, decode, encode};
 use jurat_crypto::{Digest, KeyUse, SealingKey, SigningKey};
-use jurat_exchange::{
-    BulletinExchange, BulletinMessage, GateRow, GateState, MAX_INBOX_OF_ONE, MAX_ITEMS_OF_ONE, MAX_UNREAD,
-    MailRow, Outgoing, Said, StorageKey, Stretch,
-};
 use jurat_gates::GateId;
 use jurat_gossip::{SpreadId, SpreadMessage};
 use jurat_log::{LeafIndex, PrivateCommitment};
+use jurat_mail::{
+    BulletinExchange, BulletinMessage, GateRow, GateState, MAX_INBOX_OF_ONE, MAX_ITEMS_OF_ONE, MAX_UNREAD,
+    MailRow, Outgoing, Said, StorageKey, Stretch,
+};
 use jurat_member::Frame;
 use jurat_pbft::{BatchTime, Now, ReplicaId};
 use rand::{SeedableRng, rngs::StdRng};

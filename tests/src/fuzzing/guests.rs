@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use jurat_bulletin::{BoardLimits, Rules};
 use jurat_crypto::{Digest, NetworkId, SealingKey, SigningKey};
-use jurat_exchange::{BulletinExchange, Errand, Session, Ticket};
+use jurat_mail::{BulletinExchange, Errand, Session, Ticket};
 use jurat_pbft::{BatchTime, Now, ReplicaId};
 use rand::{SeedableRng as _, rngs::StdRng};
 

@@ -2,10 +2,10 @@
 
 use jurat_bulletin::{BoardLimits, Rules};
 use jurat_crypto::{Digest, KeyUse, SealingKey};
-use jurat_exchange::{
+use jurat_gates::GateName;
+use jurat_mail::{
     BulletinExchange, MAX_ANSWER_BYTES, MAX_MESSAGE_BYTES, MAX_SHARED_BYTES, NotDone, NotSent, Outgoing,
 };
-use jurat_gates::GateName;
 use jurat_pbft::{BatchTime, Now, ReplicaId};
 use jurat_server::{GateRequest, OwnerRequest};
 use rand::{SeedableRng, rngs::StdRng};

@@ -3,7 +3,7 @@
 use jurat_bulletin::{Effort, Rules, UnixSeconds};
 use jurat_codec::EntryBytes;
 use jurat_crypto::{Digest, NetworkId, SigningKey};
-use jurat_exchange::{
+use jurat_mail::{
     Attachment, BulletinMessage, Courier, FileId, FileMessage, FileSealer, Offer, Payment, Shelf, Tally,
 };
 use jurat_pbft::ReplicaId;

@@ -3,8 +3,8 @@
 use jurat_bulletin::{Bulletin, Effort, MAX_CONTENT_BYTES, Posting, Rules, UnixSeconds};
 use jurat_codec::EntryBytes;
 use jurat_crypto::{Digest, NetworkId};
-use jurat_exchange::BulletinMessage;
 use jurat_gossip::{SpreadId, SpreadMessage};
+use jurat_mail::BulletinMessage;
 use jurat_tests::{
     Council, Eavesdropper, stamped_posting as stamped, topic, unix_seconds as now, until_true,
 };

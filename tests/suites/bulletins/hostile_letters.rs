@@ -6,7 +6,7 @@ use jurat_codec::EntryBytes;
 use jurat_crypto::{
     Digest, Domain, KeyUse, Letter, LetterId, NetworkId, SealingKey, SigningKey, VerifyingKey, seal,
 };
-use jurat_exchange::BulletinMessage;
+use jurat_mail::BulletinMessage;
 use jurat_tests::{Council, Eavesdropper, unix_seconds as now, until_true};
 use rand::{SeedableRng, rngs::StdRng};
 use serde_json::Value;

@@ -3,8 +3,8 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use jurat_exchange::BulletinMessage;
 use jurat_gossip::SpreadMessage;
+use jurat_mail::BulletinMessage;
 use jurat_store::{BulletinStore, DataDir, StdFs};
 use jurat_tests::{Council, Eavesdropper, jurat, stamped_posting, topic, unix_seconds, until, until_true};
 

@@ -14,7 +14,7 @@ use std::{
 use jurat_api::message_json::MessageTermsJson;
 use jurat_bulletin::{Effort, UnixSeconds};
 use jurat_crypto::KeyUse;
-use jurat_exchange::{FileId, Payment, SEALED_CHUNK_BYTES};
+use jurat_mail::{FileId, Payment, SEALED_CHUNK_BYTES};
 use jurat_tests::{Calendar, Council, Process, command, finish, jurat, path, unix_seconds, until_true};
 
 use super::{

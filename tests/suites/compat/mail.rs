@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use jurat_bulletin::{BoardLimits, Rules, UnixSeconds};
 use jurat_crypto::{Digest, NetworkId, SealingKey, SigningKey};
-use jurat_exchange::{
+use jurat_mail::{
     Arrival, BulletinExchange, INBOX_LIFE, MailChange, MailExchange, MailRow, Outgoing, SentLetter,
     StorageKey,
 };

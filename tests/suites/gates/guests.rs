@@ -8,7 +8,7 @@ use std::{fs, process::Command};
 use jurat_api::message_json::MessageTermsJson;
 use jurat_bulletin::{Effort, UnixSeconds};
 use jurat_crypto::KeyUse;
-use jurat_exchange::{FileId, Payment};
+use jurat_mail::{FileId, Payment};
 use jurat_tests::{Calendar, Council, Finished, Node, Ports, command, finish, path, unix_seconds, until};
 use serde_json::Value;
 

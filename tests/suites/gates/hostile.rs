@@ -1,7 +1,7 @@
 //! A council member that replays and alters the messages that it sees.
 
-use jurat_exchange::BulletinMessage;
 use jurat_gossip::SpreadMessage;
+use jurat_mail::BulletinMessage;
 use jurat_tests::{Council, Eavesdropper, until, until_true};
 
 use super::{NAME, gate, invite, post, until_epoch, until_posts};

@@ -16,7 +16,7 @@ const LAYERS: &[&[&str]] = &[
     &["gossip-net", "member", "pbft-net"],
     // Consensus must not depend on mail.
     &["engine", "gates"],
-    &["client", "exchange", "http"],
+    &["client", "mail", "http"],
     &["server", "verify"],
     &["attest"],
     &["cli"],
@@ -24,13 +24,13 @@ const LAYERS: &[&[&str]] = &[
 ];
 
 /// Crates with consensus or MLS, which a program that only uses the client must not have to build.
-const HEAVY: &[&str] = &["pbft", "gates", "exchange", "member", "engine"];
+const HEAVY: &[&str] = &["pbft", "gates", "mail", "member", "engine"];
 /// The client, and the crates below it whose layers would allow a heavy one.
 const LIGHT: &[&str] = &["client", "api", "link"];
 
 /// Crates that don't use sockets, clocks or disks.
 const SANS_IO: &[&str] = &[
-    "codec", "crypto", "lanes", "pages", "log", "trust", "bulletin", "gates", "pbft", "gossip", "exchange",
+    "codec", "crypto", "lanes", "pages", "log", "trust", "bulletin", "gates", "pbft", "gossip", "mail",
     "member", "api", "council", "photo", "text",
 ];
 

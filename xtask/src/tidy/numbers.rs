@@ -48,7 +48,7 @@ const NUMBERS: &[Stated] = &[
         &[("messages.md", "every {} minutes"), ("internals/synchronous-copy.md", "every {} minutes, as")],
     ),
     stated(
-        "exchange",
+        "mail",
         "const INBOX_LIFE:",
         DAY,
         &[
@@ -58,7 +58,7 @@ const NUMBERS: &[Stated] = &[
         ],
     ),
     stated(
-        "exchange",
+        "mail",
         "const ITEM_LIFE:",
         DAY,
         &[
@@ -68,9 +68,9 @@ const NUMBERS: &[Stated] = &[
             ("withholding.md", "expire after {} days"),
         ],
     ),
-    stated("exchange", "const READ_LIFE:", DAY, &[("messages.md", "read message after {} days")]),
+    stated("mail", "const READ_LIFE:", DAY, &[("messages.md", "read message after {} days")]),
     stated(
-        "exchange",
+        "mail",
         "const WEEK:",
         DAY,
         &[("guests.md", "offline, for up to {} days"), ("messages.md", "at most {} days later")],

@@ -9,7 +9,7 @@ use std::{
 use data_encoding::HEXLOWER;
 use hyper::body::Bytes;
 use jurat_client::time::rfc3339_seconds;
-use jurat_exchange::{BulletinExchange, GateExchange, Outgoing};
+use jurat_mail::{BulletinExchange, GateExchange, Outgoing};
 use jurat_pbft::Now;
 
 use super::{

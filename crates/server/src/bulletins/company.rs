@@ -9,7 +9,7 @@ use data_encoding::HEXLOWER;
 use jurat_council::CouncilHistory;
 use jurat_crypto::VerifyingKey;
 use jurat_engine::Known;
-use jurat_exchange::{BulletinExchange, GuestStanding};
+use jurat_mail::{BulletinExchange, GuestStanding};
 use jurat_pbft::{Epoch, Now};
 use jurat_trust::{FederationId, KeyStanding, Registry, Status};
 

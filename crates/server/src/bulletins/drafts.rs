@@ -2,7 +2,7 @@
 
 use data_encoding::BASE64;
 use jurat_crypto::Digest;
-use jurat_exchange::{MAX_FILE_NAME_BYTES, MAX_SHARED_BYTES, NotSent};
+use jurat_mail::{MAX_FILE_NAME_BYTES, MAX_SHARED_BYTES, NotSent};
 use zeroize::Zeroizing;
 
 use super::{

@@ -11,9 +11,9 @@ use std::{
 
 use jurat_crypto::VerifyingKey;
 use jurat_engine::{Clock, Commitments};
-use jurat_exchange::Stretch;
-use jurat_exchange::{BulletinEffects, BulletinExchange, FileMessage, GateRow, MailRow, RecordChange};
 use jurat_log::PrivateCommitment;
+use jurat_mail::Stretch;
+use jurat_mail::{BulletinEffects, BulletinExchange, FileMessage, GateRow, MailRow, RecordChange};
 use jurat_member::Frame;
 use jurat_pbft::{Epoch, Now, Recipient};
 use jurat_store::{BulletinStore, BulletinStoreError};

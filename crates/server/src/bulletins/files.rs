@@ -16,7 +16,7 @@ use std::{
 };
 
 use jurat_crypto::{Digest, SigningKey, VerifyingKey};
-use jurat_exchange::{FileId, Need, NotPaid, Offer, SEALED_CHUNK_BYTES, SecretSeal, Shelf};
+use jurat_mail::{FileId, Need, NotPaid, Offer, SEALED_CHUNK_BYTES, SecretSeal, Shelf};
 use tracing::warn;
 
 use super::owner::{make_private_dir, private_dir};

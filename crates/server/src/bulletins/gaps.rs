@@ -9,7 +9,7 @@ use std::{
 use jurat_client::time::rfc3339_seconds;
 use jurat_council::CouncilHistory;
 use jurat_crypto::{Digest, VerifyingKey};
-use jurat_exchange::{BulletinExchange, Gap, GapCause, OpenGap};
+use jurat_mail::{BulletinExchange, Gap, GapCause, OpenGap};
 use jurat_pbft::{Epoch, Now};
 use jurat_store::DataDir;
 

@@ -3,11 +3,11 @@
 use data_encoding::{BASE64, HEXLOWER};
 use jurat_client::time::rfc3339_seconds;
 use jurat_crypto::{Digest, VerifyingKey};
-use jurat_exchange::Stretch;
-use jurat_exchange::{
+use jurat_gates::{GateError, GateId};
+use jurat_mail::Stretch;
+use jurat_mail::{
     BulletinExchange, GateNote, GateState, GateView, Incoming, NotDone, Outcome, Outgoing, Said,
 };
-use jurat_gates::{GateError, GateId};
 use jurat_pbft::Now;
 use serde::{Deserialize, Serialize};
 

@@ -5,7 +5,7 @@ use std::sync::Weak;
 use jurat_bulletin::UnixSeconds;
 use jurat_client::time::rfc3339_seconds;
 use jurat_crypto::{Digest, VerifyingKey};
-use jurat_exchange::{BulletinExchange, GateView, Loss, LossReason, ReaderTrouble, SentView};
+use jurat_mail::{BulletinExchange, GateView, Loss, LossReason, ReaderTrouble, SentView};
 use jurat_pbft::Now;
 use serde::{Deserialize, Serialize};
 

@@ -6,10 +6,8 @@ use data_encoding::{BASE64, HEXLOWER};
 use jurat_bulletin::UnixSeconds;
 use jurat_client::time::{parse_rfc3339, rfc3339_seconds};
 use jurat_crypto::Digest;
-use jurat_exchange::{
-    BulletinExchange, LetterHead, MAX_MESSAGE_BYTES, Outgoing, SentState, SentView, Writer,
-};
 use jurat_log::{Entry, PrivateCommitment};
+use jurat_mail::{BulletinExchange, LetterHead, MAX_MESSAGE_BYTES, Outgoing, SentState, SentView, Writer};
 use jurat_pbft::Now;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;

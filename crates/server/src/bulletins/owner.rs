@@ -16,7 +16,7 @@ use std::{
     time::Duration,
 };
 
-use jurat_exchange::MAX_MESSAGE_BYTES;
+use jurat_mail::MAX_MESSAGE_BYTES;
 use serde::{Deserialize, Serialize};
 #[cfg(unix)]
 use tokio::net::{UnixListener, UnixStream};

@@ -2,7 +2,7 @@
 
 use jurat_client::key_file;
 use jurat_crypto::{Digest, ParseDigestError, SealingKey};
-use jurat_exchange::{BulletinExchange, INBOX_LIFE};
+use jurat_mail::{BulletinExchange, INBOX_LIFE};
 use jurat_pbft::Now;
 use tracing::warn;
 use zeroize::Zeroizing;

@@ -18,8 +18,8 @@ use hyper_util::{
     rt::{TokioIo, TokioTimer},
     service::TowerToHyperService,
 };
-use jurat_exchange::{FileState, MAX_MESSAGE_BYTES};
 use jurat_http::Problem;
+use jurat_mail::{FileState, MAX_MESSAGE_BYTES};
 use serde::Deserialize;
 use tokio::io::{AsyncRead, AsyncWrite};
 

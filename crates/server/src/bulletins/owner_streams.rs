@@ -11,7 +11,7 @@ use std::{
 use axum::body::{Body, Bytes};
 use data_encoding::BASE64;
 use hyper::body::Frame;
-use jurat_exchange::{CHUNK_BYTES, MAX_MESSAGE_BYTES};
+use jurat_mail::{CHUNK_BYTES, MAX_MESSAGE_BYTES};
 use tokio::{
     io::{AsyncRead, AsyncReadExt as _},
     sync::mpsc,

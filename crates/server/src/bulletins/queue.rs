@@ -13,7 +13,7 @@ use std::{
 
 use jurat_bulletin::{BulletinKey, Refusal, TopicId};
 use jurat_crypto::Digest;
-use jurat_exchange::{BulletinExchange, BulletinMessage, NotReceived};
+use jurat_mail::{BulletinExchange, BulletinMessage, NotReceived};
 use jurat_pbft::{Now, ReplicaId};
 use tokio::sync::oneshot;
 

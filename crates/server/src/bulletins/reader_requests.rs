@@ -1,9 +1,7 @@
 //! Requests with which the commands send and read files. They are no promise to other programs.
 
-use jurat_exchange::{
-    Attachment, BulletinExchange, FileState, GateNote, LetterHead, MAX_MESSAGE_BYTES, Need,
-};
 use jurat_gates::GateId;
+use jurat_mail::{Attachment, BulletinExchange, FileState, GateNote, LetterHead, MAX_MESSAGE_BYTES, Need};
 use jurat_pbft::Now;
 use serde::{Deserialize, Serialize};
 

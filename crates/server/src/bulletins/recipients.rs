@@ -2,7 +2,7 @@
 
 use data_encoding::HEXLOWER;
 use jurat_crypto::VerifyingKey;
-use jurat_exchange::{BulletinExchange, NotNamed};
+use jurat_mail::{BulletinExchange, NotNamed};
 use jurat_pbft::Now;
 
 use super::{ExchangeThread, thefts};

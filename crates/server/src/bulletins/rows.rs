@@ -2,8 +2,8 @@
 
 use jurat_bulletin::BulletinKey;
 use jurat_crypto::Digest;
-use jurat_exchange::{BulletinEffects, GateRow, MailRow, RecordChange, RecordName};
 use jurat_gates::GateId;
+use jurat_mail::{BulletinEffects, GateRow, MailRow, RecordChange, RecordName};
 use jurat_store::{BulletinChanges, MailName, PostingName};
 
 /// Returns all rows to store and remove.

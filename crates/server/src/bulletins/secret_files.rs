@@ -11,7 +11,7 @@ use std::{
 };
 
 use jurat_crypto::SigningKey;
-use jurat_exchange::{SEALED_SECRET_BYTES, SecretSeal};
+use jurat_mail::{SEALED_SECRET_BYTES, SecretSeal};
 use zeroize::Zeroizing;
 
 use super::owner::make_private_dir;

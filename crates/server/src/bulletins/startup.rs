@@ -8,7 +8,7 @@ use std::{
 use jurat_bulletin::{BoardLimits, BulletinKey, Effort, Header, Posting, Refusal, Rules};
 use jurat_crypto::{Digest, SealingKey, SigningKey};
 use jurat_engine::Clock;
-use jurat_exchange::{BulletinExchange, PersistedPosting, StorageKey};
+use jurat_mail::{BulletinExchange, PersistedPosting, StorageKey};
 use jurat_store::{BulletinChanges, BulletinStore, BulletinStoreError, DataDir};
 use tokio::sync::watch;
 use tracing::{error, info, warn};

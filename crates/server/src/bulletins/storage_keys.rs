@@ -3,7 +3,7 @@
 use std::io;
 
 use jurat_client::key_file;
-use jurat_exchange::{BulletinExchange, StorageKey};
+use jurat_mail::{BulletinExchange, StorageKey};
 use jurat_pbft::Now;
 use zeroize::Zeroizing;
 

@@ -8,7 +8,7 @@ use std::{
 };
 
 use jurat_bulletin::{Board, ContentId, Subscriber, TopicId, UnixSeconds};
-use jurat_exchange::PersistedPosting;
+use jurat_mail::PersistedPosting;
 
 /// Maximum number of open streams.
 pub(crate) const MAX_STREAMS: usize = 256;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use jurat_exchange::{BulletinEffects, BulletinExchange, Courier, FileId, FileMessage, Offer};
+use jurat_mail::{BulletinEffects, BulletinExchange, Courier, FileId, FileMessage, Offer};
 use jurat_pbft::{Now, ReplicaId};
 
 use super::{files::Files, seconds};

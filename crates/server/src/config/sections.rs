@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, net::SocketAddr, num::NonZeroU32, path::PathBuf
 use jurat_bulletin::BoardLimits;
 use jurat_client::outgoing::OutgoingConfig;
 use jurat_council::PeerAddress;
-use jurat_exchange::{MAX_UNREAD_MESSAGES, READ_LIFE};
+use jurat_mail::{MAX_UNREAD_MESSAGES, READ_LIFE};
 use jurat_member::Limits;
 use serde::{Deserialize, Serialize};
 

@@ -9,8 +9,8 @@ use jurat_api::HostJson;
 use jurat_client::{Answer, Line, http_url};
 use jurat_council::MAX_HISTORY_BYTES;
 use jurat_crypto::VerifyingKey;
-use jurat_exchange::{Errand, Session, Ticket};
 use jurat_gossip::Backoff;
+use jurat_mail::{Errand, Session, Ticket};
 use serde::de::DeserializeOwned;
 use tokio::{
     task::spawn_blocking,

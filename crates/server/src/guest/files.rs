@@ -9,7 +9,7 @@ use std::{
 use jurat_client::Line;
 use jurat_codec::EntryBytes;
 use jurat_crypto::VerifyingKey;
-use jurat_exchange::{Errand, FileId, Offer};
+use jurat_mail::{Errand, FileId, Offer};
 use tokio::{task::spawn_blocking, time::Instant};
 
 use super::{

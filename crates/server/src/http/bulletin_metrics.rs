@@ -6,7 +6,7 @@
 
 use std::{fmt, sync::Arc};
 
-use jurat_exchange::{GateState, SEALED_CHUNK_BYTES};
+use jurat_mail::{GateState, SEALED_CHUNK_BYTES};
 use prometheus_client::{
     collector::Collector,
     encoding::{DescriptorEncoder, text::encode},

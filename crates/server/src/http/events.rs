@@ -17,8 +17,8 @@ use axum::{
 use hyper::body::{Bytes, Frame};
 use jurat_bulletin::{ContentId, Posting, TopicId, UnixSeconds};
 use jurat_client::bulletin_json::BulletinJson;
-use jurat_exchange::PersistedPosting;
 use jurat_http::{ClientAddress, Problem};
+use jurat_mail::PersistedPosting;
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval_at};
 
 use super::{state::Shared, topics::topic_of};

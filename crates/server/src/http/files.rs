@@ -11,8 +11,8 @@ use axum::{
 };
 use jurat_api::{ProgressJson, UploadTermsJson};
 use jurat_crypto::{Digest, VerifyingKey};
-use jurat_exchange::{FileId, NotPaid};
 use jurat_http::{Lane, Problem, Reads};
+use jurat_mail::{FileId, NotPaid};
 use serde::Deserialize;
 
 use super::{read::OCTETS, state::Shared};

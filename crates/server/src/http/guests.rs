@@ -13,8 +13,8 @@ use data_encoding::HEXLOWER;
 use jurat_api::HostJson;
 use jurat_codec::EntryBytes;
 use jurat_crypto::VerifyingKey;
-use jurat_exchange::{Errand, GuestStanding, NotHosted, Ticket, TicketError};
 use jurat_http::{Lane, Problem, Reads};
+use jurat_mail::{Errand, GuestStanding, NotHosted, Ticket, TicketError};
 
 use super::{OCTETS, state::Shared};
 use crate::{

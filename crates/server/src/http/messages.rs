@@ -13,8 +13,8 @@ use jurat_api::message_json::{MessageTermsJson, ReceivedJson};
 use jurat_bulletin::{Message, MessageRefusal};
 use jurat_client::time::rfc3339_seconds;
 use jurat_crypto::Digest;
-use jurat_exchange::{Custody, NotReceived};
 use jurat_http::{Lane, Problem, Reads};
+use jurat_mail::{Custody, NotReceived};
 use tokio::time::{sleep, timeout};
 
 use super::{bulletins::not_taken, state::Shared};

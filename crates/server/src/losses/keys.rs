@@ -10,7 +10,7 @@ use std::{
 
 use jurat_crypto::{KeyUse, SealingKey, SignedPrekey, SigningKey};
 use jurat_engine::Clock;
-use jurat_exchange::{
+use jurat_mail::{
     BulletinExchange, GateRow, INBOX_LIFE, MailRow, SEALED_SECRET_BYTES, SecretSeal, StorageKey,
 };
 use jurat_store::{BulletinStore, DataDir, StdFs};

@@ -1,6 +1,9 @@
 //! Spreading, in the simulator: counted, not timed, so the same on each machine.
 
-use jurat_gossip::{simulator::{Outcome, Situation}, ViewSize};
+use jurat_gossip::{
+    ViewSize,
+    simulator::{Outcome, Situation},
+};
 
 use crate::report::Report;
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use jurat_bulletin::{BoardLimits, Rules};
 use jurat_crypto::{Digest, SealingKey, SigningKey, VerifyingKey};
-use jurat_exchange::{BulletinEffects, BulletinExchange, BulletinMessage, GateRow, MailRow, StorageKey};
+use jurat_mail::{BulletinEffects, BulletinExchange, BulletinMessage, GateRow, MailRow, StorageKey};
 use jurat_pbft::{BatchTime, Now, ReplicaId};
 
 use crate::{Plant, dice::Dice, process::EPOCH};

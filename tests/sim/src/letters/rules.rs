@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jurat_crypto::Digest;
-use jurat_exchange::{SentState, SentView};
+use jurat_mail::{SentState, SentView};
 
 use crate::{
     Violation,

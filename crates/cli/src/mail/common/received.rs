@@ -6,7 +6,7 @@ use std::{
 };
 
 use data_encoding::BASE64;
-use jurat_exchange::{Attachment, FileState, MAX_MESSAGE_BYTES};
+use jurat_mail::{Attachment, FileState, MAX_MESSAGE_BYTES};
 use jurat_server::{FileContent, HeldFile, files_dir};
 use zeroize::Zeroizing;
 

@@ -2,7 +2,7 @@
 
 use std::{io, path::Path};
 
-use jurat_exchange::{FileId, SEALED_CHUNK_BYTES};
+use jurat_mail::{FileId, SEALED_CHUNK_BYTES};
 use jurat_server::{intact_chunks, write_chunks};
 
 use super::line::Line;

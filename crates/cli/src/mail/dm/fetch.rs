@@ -8,7 +8,7 @@ use hyper::{StatusCode, body::Bytes};
 use jurat_client::{time::rfc3339_seconds, without_passwords};
 use jurat_council::CouncilHistory;
 use jurat_crypto::{SigningKey, VerifyingKey};
-use jurat_exchange::{
+use jurat_mail::{
     AnswerLetter, Attachment, GapNotice, Incoming, TipReport, answer_number, expired_answers, open_answers,
     open_gap_notices, open_reports,
 };

@@ -10,7 +10,7 @@ use jurat_client::{key_file, time::parse_rfc3339, without_passwords};
 use jurat_crypto::{
     Digest, Letter, LetterId, NetworkId, SealingPublicKey, SignedPrekey, SigningKey, VerifyingKey, seal,
 };
-use jurat_exchange::{INBOX_LIFE, end_of_use};
+use jurat_mail::{INBOX_LIFE, end_of_use};
 use zeroize::Zeroizing;
 
 use super::line::{Line, parsed};

@@ -4,7 +4,7 @@ use data_encoding::HEXLOWER;
 use jurat_client::time::rfc3339_seconds;
 use jurat_council::CouncilHistory;
 use jurat_crypto::VerifyingKey;
-use jurat_exchange::{GapNotice, GapScope};
+use jurat_mail::{GapNotice, GapScope};
 use jurat_verify::source::KeyLoss;
 
 /// Returns the warning for a source who wrote to a key that has left or is stolen. `departures` has the nodes' lists.

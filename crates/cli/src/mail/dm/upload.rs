@@ -9,7 +9,7 @@ use data_encoding::HEXLOWER;
 use jurat_api::{HostJson, ProgressJson, UploadTermsJson};
 use jurat_bulletin::{Effort, Rules};
 use jurat_crypto::{Digest, SigningKey, VerifyingKey};
-use jurat_exchange::{Attachment, CHUNK_BYTES, FileSealer, Payment, SEALED_CHUNK_BYTES, Tally};
+use jurat_mail::{Attachment, CHUNK_BYTES, FileSealer, Payment, SEALED_CHUNK_BYTES, Tally};
 
 use super::line::{Line, parsed};
 use crate::{

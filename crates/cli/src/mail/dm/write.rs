@@ -9,7 +9,7 @@ use jurat_client::{
     without_passwords,
 };
 use jurat_crypto::{Digest, SigningKey, VerifyingKey};
-use jurat_exchange::{MAX_SHARED_BYTES, Outgoing};
+use jurat_mail::{MAX_SHARED_BYTES, Outgoing};
 use serde::Serialize;
 use zeroize::Zeroizing;
 

@@ -6,7 +6,7 @@ use std::{
 };
 
 use clap::Args;
-use jurat_exchange::FileState;
+use jurat_mail::FileState;
 use jurat_server::{
     GateJson, GateRequest, HeldNote, NoteJson, PlacedNoteJson, ReaderAnswer, ReaderRequest, Selection,
     marked_name,

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, path::Path};
 
-use jurat_exchange::ReaderTrouble;
+use jurat_mail::ReaderTrouble;
 use jurat_server::TroubledReader;
 use jurat_text::Command;
 

@@ -9,7 +9,7 @@ use std::{
 
 use jurat_client::key_file;
 use jurat_crypto::Digest;
-use jurat_exchange::{Attachment, CHUNK_BYTES, FileSealer, NotPaid, SEALED_CHUNK_BYTES, Tally};
+use jurat_mail::{Attachment, CHUNK_BYTES, FileSealer, NotPaid, SEALED_CHUNK_BYTES, Tally};
 use tempfile::NamedTempFile;
 use tracing::warn;
 use zeroize::Zeroizing;

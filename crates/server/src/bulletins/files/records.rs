@@ -7,7 +7,7 @@ use std::{
     time::SystemTime,
 };
 
-use jurat_exchange::{FileId, FileRecord, Shelf};
+use jurat_mail::{FileId, FileRecord, Shelf};
 
 use super::{Files, intact_chunks, remove};
 use crate::{

@@ -3,7 +3,7 @@
 use jurat_api::UploadTermsJson;
 use jurat_bulletin::{Effort, UnixSeconds};
 use jurat_crypto::VerifyingKey;
-use jurat_exchange::{FileId, Payment};
+use jurat_mail::{FileId, Payment};
 
 use super::{FileError, offset, write_chunks};
 use crate::bulletins::{Bulletins, seconds};
