@@ -8,20 +8,14 @@ pub(crate) mod survivors;
 
 use std::{
     fs::File,
-    io::{self, BufRead, BufReader, Cursor, Read as _, Write},
+    io::{BufRead, BufReader, Cursor, Read as _},
     path::{Path, PathBuf},
 };
 
-use data_encoding::BASE64;
-use jurat_crypto::Digest;
-use jurat_log::{BatchStamp, Checkpoint, LeafIndex, Note};
-use jurat_store::{LogError, LogReader};
-use serde::{Deserialize, Serialize};
+use jurat_log::{BatchStamp, Checkpoint, Note};
 
-/// Maximum number of batches that are read at a time.
-const PAGE_BATCHES: usize = 1024;
-/// Size of the decisions at which a page ends, in bytes.
-const PAGE_BYTES: usize = 1 << 20;
+use crate::stored_batch::StoredBatch;
+
 /// Maximum size of a line in the file, in bytes.
 const MAX_LINE_BYTES: u64 = 64 << 20;
 /// Number of batches in a full file of a published copy. The last file is uploaded again in each round, so it is small.
@@ -33,84 +27,6 @@ const MAX_SEARCHED_BATCHES: usize = 1 << 20;
 
 /// The beginning of a line among a copy's decisions that bars a file from being committed. It is not a batch.
 pub(crate) const VOID: &str = "void ";
-
-/// An executed batch without its entries.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct StoredBatch {
-    /// The batch's sequence, from 1.
-    pub sequence: u64,
-    /// The size of the log before the batch.
-    pub(crate) first: u64,
-    /// The size of the log after the batch.
-    pub end: u64,
-    /// The time at which it was ordered, in milliseconds; 0 if it added no entries.
-    pub(crate) time: u64,
-    /// The store's record of the decision, in base64.
-    pub(crate) record: String,
-    /// The certified checkpoint of the log after the batch.
-    pub checkpoint: Option<String>,
-    /// The council's history as JSON, in a published batch that ends an epoch.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) history: Option<String>,
-}
-
-impl StoredBatch {
-    /// Reads the batch with a sequence, unless the log ends before it.
-    pub(crate) fn of(log: &LogReader, sequence: u64) -> Result<Option<Self>, LogError> {
-        let Some(stored) = log.sequence_record(sequence)? else { return Ok(None) };
-        let first = stored.first.value();
-        let end = first + stored.count;
-        let record = BASE64.encode(&stored.record);
-        let mut batch = Self { sequence, first, end, time: 0, record, checkpoint: None, history: None };
-
-        if end > first
-            && let Ok(last) = LeafIndex::new(end - 1)
-        {
-            batch.time = log.batch_of(last)?.time.0;
-            let own = log.checkpoint_covering(last)?.filter(|(size, _)| size.value() == end);
-            batch.checkpoint = own.map(|(_, note)| note.to_string());
-        }
-        Ok(Some(batch))
-    }
-
-    /// Returns true if the batch has entries, but no checkpoint of its own.
-    pub(crate) const fn is_undated(&self) -> bool {
-        self.first < self.end && self.checkpoint.is_none()
-    }
-
-    /// Writes the batch as a line: the digest of its JSON, a space, and the JSON.
-    pub fn write_line(&self, to: &mut impl Write) -> io::Result<()> {
-        to.write_all(self.to_line().as_bytes())
-    }
-
-    pub(crate) fn to_line(&self) -> String {
-        let json = serde_json::json!(self).to_string();
-        format!("{} {json}\n", Digest::of(json.as_bytes()))
-    }
-
-    fn from_line(line: &str) -> Option<Self> {
-        let (digest, json) = line.strip_suffix('\n')?.split_once(' ')?;
-        if digest.parse() != Ok(Digest::of(json.as_bytes())) {
-            return None;
-        }
-        serde_json::from_str(json).ok().filter(|batch: &Self| batch.first <= batch.end)
-    }
-}
-
-/// Returns some batches from a sequence on, or none if the log ends before it.
-pub fn stored_batches(log: &LogReader, from: u64) -> Result<Vec<StoredBatch>, LogError> {
-    let mut page = Vec::new();
-    let mut bytes = 0;
-    for sequence in (from..u64::MAX).take(PAGE_BATCHES) {
-        let Some(batch) = StoredBatch::of(log, sequence)? else { break };
-        bytes += batch.record.len();
-        page.push(batch);
-        if bytes >= PAGE_BYTES {
-            break;
-        }
-    }
-    Ok(page)
-}
 
 /// Returns the batches in a file's content, up to the first one that is missing or damaged.
 pub fn read_batches(content: impl BufRead) -> impl Iterator<Item = StoredBatch> {

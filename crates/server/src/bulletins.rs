@@ -10,6 +10,7 @@ pub(crate) mod gaps;
 mod gate_requests;
 pub(crate) mod health;
 mod letters;
+pub(crate) mod lost_keys;
 mod owner;
 mod owner_access;
 mod owner_answers;
@@ -43,7 +44,7 @@ use jurat_bulletin::{BulletinKey, Refusal, Rules, TopicId, UnixSeconds, WorkRule
 use jurat_client::{key_file, message_json::MessageTermsJson};
 use jurat_codec::DecodeError;
 use jurat_crypto::Digest;
-use jurat_engine::{Clock, MailSink};
+use jurat_engine::{Clock, Handle, MailSink};
 use jurat_mail::{BulletinExchange, NotReceived};
 use jurat_pbft::{Now, ReplicaId};
 use jurat_store::WriteMonitor;
@@ -51,7 +52,6 @@ use rand::{SeedableRng, rngs::StdRng};
 use tokio::sync::{oneshot, watch};
 use zeroize::Zeroizing;
 
-use crate::http::Shared;
 use answers::AnswerCache;
 pub(crate) use company::guest_standing;
 use exchange_thread::ExchangeThread;
@@ -67,7 +67,7 @@ use reader_requests::{ReaderAnswer, ReaderRequest};
 use refusal::{OwnerRefusal, Unavailable};
 pub(crate) use rows::{Row, row_of};
 pub(crate) use standing::Standing;
-pub(crate) use startup::{check, replace_lost};
+pub(crate) use startup::MailStartError;
 pub(crate) use streams::{LastSeen, MAX_STREAMS, MAX_STREAMS_OF_ONE, StreamItem, StreamQueue};
 pub(crate) use thefts::reports_theft;
 
@@ -80,8 +80,10 @@ pub(crate) struct Bulletins {
     clock: Clock,
     queue: Queue,
     patience: Arc<WriteMonitor>,
-    /// The other parts of a member's node, whose alarms the owner sees.
-    services: OnceLock<Weak<Shared>>,
+    /// The running member; a guest has none.
+    member: Weak<Handle>,
+    /// Returns the alarms of the other parts of a member's node.
+    node_alarms: OnceLock<Box<dyn Fn() -> Vec<String> + Send + Sync>>,
     /// True from the discovery of a rollback until its gap is recorded.
     is_rolled_back: AtomicBool,
     theft_alarms: Mutex<Vec<String>>,
@@ -229,8 +231,8 @@ impl Bulletins {
     }
 
     /// Lets the owner see the alarms of a member's node.
-    pub(crate) fn show_alarms_of(&self, services: &Arc<Shared>) {
-        self.services.get_or_init(|| Arc::downgrade(services));
+    pub(crate) fn show_alarms(&self, alarms: impl Fn() -> Vec<String> + Send + Sync + 'static) {
+        self.node_alarms.get_or_init(|| Box::new(alarms));
     }
 
     /// Reports that this run began with an old snapshot of the node's disk.

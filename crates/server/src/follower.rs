@@ -6,6 +6,7 @@
 
 mod copy;
 mod council_nodes;
+mod guest;
 mod passing_on;
 mod routes;
 mod rules;
@@ -43,13 +44,14 @@ use super::{
     photos::PhotoLists,
     problems::{self, Alarm, OwnDirectory, Position, problem_of_disk, problems_of_status},
     publisher::{Place, Progress, Publisher},
-    sockets::{listen, local_address, reach_proxy},
+    sockets::{local_address, reach_proxy},
     witness::{NodeWitness, WitnessedLog, follower_witness},
 };
 use crate::directory::{data_watch::DataWatch, last_run::LastRun, last_stop};
 use copy::{Copy, keep_copying};
 use jurat_api::status_json::Status;
 use jurat_engine::version;
+use jurat_http::listen;
 
 /// State shared by a follower's request handlers.
 pub(crate) struct Following {
@@ -137,7 +139,7 @@ pub(crate) async fn run_follower(
             &config,
             reader.clone(),
             rules.cosigners().clone(),
-            witnessed.clone(),
+            witnessed.for_publisher(),
             photos.clone(),
         )
     });
@@ -325,22 +327,12 @@ impl Following {
         self.patience.is_waiting() || DiskSpace::of(&self.data).is_some_and(DiskSpace::is_full)
     }
 
-    /// Returns true if the copy has stopped at a withheld entry.
-    pub(crate) fn is_stalled(&self) -> bool {
-        self.waits_for.borrow().is_some()
-    }
-
-    /// Returns the present sources of the followed log. Reads the disk.
-    pub(crate) fn sources(&self) -> Option<Vec<String>> {
-        Some(self.mirrors.added(&self.origin).ok()??.sources().to_vec())
-    }
-
     /// Returns alarms that need the operator's attention.
     pub(crate) fn alarms(&self) -> Vec<Alarm> {
         let mut alarms: Vec<_> =
             http::fork_alarms(&self.mirrors, &self.witness).into_iter().map(Alarm::other).collect();
         alarms.extend(self.lacks_room().then(|| Alarm::other(http::writers::DISK_ALARM.into())));
-        alarms.extend(self.contacts.alarm());
+        alarms.extend(self.contacts.alarm().map(Alarm::from));
         alarms.extend(self.log.alarms());
         let of_copies = [
             self.publishing.as_ref().and_then(Progress::alarm),
@@ -357,7 +349,11 @@ impl Following {
         let status = self.status(&alarms);
         let mut found = problems_of_status(&status, &alarms);
         found.extend(self.disk.problem());
-        found.extend(self.publishing.as_ref().and_then(|copy| copy.problem_of_withheld(&self.log)));
+        found.extend(
+            self.publishing
+                .as_ref()
+                .and_then(|copy| copy.problem_of_withheld(&self.log.withheld, &self.log.reader)),
+        );
         found.extend(DiskSpace::of(&self.data).and_then(problem_of_disk));
         found.extend(problems::of_mirrors(&self.mirrors, &status.origin));
         let copy_disk = self.publishing.as_ref().and_then(|copy| copy.report().disk);

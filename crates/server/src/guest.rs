@@ -4,6 +4,7 @@
 mod contacts;
 mod courier;
 mod files;
+mod followed_log;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -19,13 +20,14 @@ use tokio::{
 };
 
 use crate::{
-    Config, RunError,
-    bulletins::{Bulletins, OwnerAccess, Standing, gaps::GapMark},
+    Config, DataError,
+    bulletins::{Bulletins, MailStartError, OwnerAccess, Standing},
     config::duration,
-    follower::Following,
+    directory::mail_files::GapMark,
 };
-pub(crate) use contacts::Contacts;
+pub(crate) use contacts::{ContactAlarm, Contacts};
 use courier::Courier;
+pub(crate) use followed_log::FollowedLog;
 
 /// A member's reason to refuse a guest that is not enrolled yet. In 0.1.6 only these words tell it from a revoked key's
 /// refusal, so they never change.
@@ -35,7 +37,7 @@ const LOOK: Duration = Duration::from_secs(1);
 
 /// State shared by a guest's couriers and its thread for mail.
 pub(crate) struct Guest {
-    pub(crate) following: Arc<Following>,
+    pub(crate) following: Arc<dyn FollowedLog>,
     pub(crate) history: watch::Receiver<Arc<CouncilHistory>>,
     pub(crate) clock: Clock,
     pub(crate) has_log: bool,
@@ -53,13 +55,13 @@ impl Guest {
     pub(crate) fn start(
         config: &Config,
         (dir, seed): (&DataDir, &Seed),
-        following: Arc<Following>,
+        following: Arc<dyn FollowedLog>,
         outgoing: Outgoing,
         stop: watch::Receiver<bool>,
-    ) -> Result<impl Future<Output = Result<(), String>> + use<>, RunError> {
+    ) -> Result<impl Future<Output = Result<(), String>> + use<>, MailStartError> {
         let no_council =
             "a guest has to know the council: add its log again with 'jurat mirror add --council'";
-        let history = following.rules.histories().ok_or_else(|| RunError::Stopped(no_council.into()))?;
+        let history = following.histories().ok_or_else(|| DataError::Refused(no_council.into()))?;
         let board = (history.borrow().genesis().rules(), config.bulletins.limits(), &config.mail);
         let guest = Arc::new(Self {
             following,
@@ -105,7 +107,7 @@ impl Guest {
             if let Ok(Some(sources)) = spawn_blocking(move || following.sources()).await {
                 for (url, courier) in couriers.extract_if(.., |url, _| !sources.contains(url)) {
                     courier.abort();
-                    self.following.contacts.forget(&url);
+                    self.following.contacts().forget(&url);
                 }
                 for url in sources.into_iter().filter(|source| is_url(source)) {
                     couriers
@@ -129,11 +131,9 @@ impl Guest {
     /// Notes that the copy of the log is current, if the mirror has finished a round since `last`. The mirror's own clock
     /// stands still while a laptop sleeps, so it can't tell the age of a round.
     fn note_round(&self, last: &mut u64) {
-        let Some(shown) = self.following.shown() else { return };
-        let is_copied = shown.log_size.unwrap_or(0) <= self.following.log.reader.head().size.value();
-        if let Some(success) = shown.last_success.filter(|success| is_copied && success > last) {
+        if let Some(success) = self.following.last_complete_round().filter(|success| success > last) {
             *last = success;
-            self.following.contacts.note_current_log();
+            self.following.contacts().note_current_log();
         }
     }
 
@@ -158,7 +158,7 @@ impl Guest {
         if let Some(alarm) = self.stall() {
             return Err(alarm);
         }
-        if !self.following.contacts.was_log_current_within(self.freshness()) {
+        if !self.following.contacts().was_log_current_within(self.freshness()) {
             return Err(
                 "this node's copy of the log is not up to date, and may lack a removal; try again when it is"
                     .into(),

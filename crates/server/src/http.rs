@@ -1,19 +1,12 @@
 //! The HTTP interface.
 
-mod answers;
 pub(crate) mod attestations;
-mod bulletin_metrics;
-mod bulletins;
 mod copying;
 pub(crate) mod cors;
 pub(crate) mod council;
 mod download;
-pub(crate) mod events;
-mod files;
-pub(crate) mod guests;
 pub(crate) mod hidden;
 pub(crate) mod intake;
-pub(crate) mod messages;
 pub(crate) mod metrics;
 pub(crate) mod mirror_metrics;
 pub(crate) mod mirrors;
@@ -31,14 +24,11 @@ mod standings;
 mod state;
 pub(crate) mod subjects;
 pub(crate) mod tiles;
-mod topics;
 mod visitors;
 pub(crate) mod witness;
 pub(crate) mod writers;
 
-pub(crate) use bulletin_metrics::private_metrics;
-pub(crate) use pages::HTML;
-pub(crate) use read::{BRIEF, FOR_EVER, JSON, OCTETS, TEXT, empty_checkpoint, fork_alarms, own_alarms};
+pub(crate) use read::{empty_checkpoint, fork_alarms, own_alarms};
 pub(crate) use registry::{last_held_operation, upkeep};
 pub(crate) use state::{LogView, Shared};
 pub(crate) use visitors::VisitorFilter;
@@ -50,13 +40,13 @@ use axum::{
     routing::{MethodRouter, get, post},
 };
 
-use crate::{mirror::Mirrors, witness::UNDATED_COSIGNATURES};
+use crate::{mail_http::MailRoutes, mirror::Mirrors, witness::UNDATED_COSIGNATURES};
 
 /// Size of the entries at which a page of records or of a search ends, in bytes. Twenty of the largest fit, which the
 /// explorer shows on a page.
 const PAGE_BYTES: usize = 20 << 16;
 
-/// Returns all routes of a node. `openapi.json` describes each of them.
+/// Returns a node's routes, apart from those of mail. `openapi.json` describes all of them.
 fn routes() -> Vec<(&'static str, MethodRouter<Arc<Shared>>)> {
     vec![
         ("/", get(read::front_page)),
@@ -99,17 +89,6 @@ fn routes() -> Vec<(&'static str, MethodRouter<Arc<Shared>>)> {
         ("/api/v1/collusion", get(registry::answer)),
         ("/api/v1/collusion/{federation}", get(registry::answer)),
         ("/api/v1/subjects/{sha256}/proof", get(subjects::proof)),
-        ("/api/v1/bulletins", post(bulletins::post)),
-        ("/api/v1/topics", get(topics::list)),
-        ("/api/v1/topics/{topic}", get(topics::bulletins)),
-        ("/api/v1/topics/{topic}/price", get(topics::price)),
-        ("/api/v1/messages", get(messages::terms).post(messages::receive)),
-        ("/api/v1/uploads/{address}/{file}", get(files::terms).post(files::pay)),
-        ("/api/v1/files/{file}", get(files::chunks).post(files::append)),
-        ("/api/v1/answers", get(answers::all)),
-        ("/api/v1/departures", get(answers::departures)),
-        ("/api/v1/guests", get(guests::host).post(guests::visit)),
-        ("/api/v1/events", get(events::events)),
         ("/status", get(read::status)),
         ("/verify.html", get(pages::verify_page)),
         ("/healthz", get(read::healthz)),
@@ -120,9 +99,11 @@ fn routes() -> Vec<(&'static str, MethodRouter<Arc<Shared>>)> {
 }
 
 /// Creates a router with all routes of a node, and with answers for all other requests.
-pub(crate) fn router(shared: &Arc<Shared>, visitors: &Arc<VisitorFilter>) -> Router {
+pub(crate) fn router(shared: &Arc<Shared>, mail: &Arc<MailRoutes>, visitors: &Arc<VisitorFilter>) -> Router {
     let guard = axum::middleware::from_fn_with_state(shared.clone(), copying::refuse_reads);
-    let routes = routes().into_iter().map(|(path, methods)| {
+    let of_mail =
+        MailRoutes::all().into_iter().map(|(path, methods)| (path, methods.with_state(mail.clone())));
+    let routes = routes().into_iter().chain(of_mail).map(|(path, methods)| {
         (path, if copying::needs_whole_log(path) { methods.route_layer(guard.clone()) } else { methods })
     });
     let router = routes
@@ -152,14 +133,18 @@ pub(crate) fn mirror_router(mirrors: Mirrors, visitors: &Arc<VisitorFilter>) -> 
 mod tests {
     use std::collections::BTreeSet;
 
-    use super::{read, routes};
+    use super::{MailRoutes, read, routes};
 
     #[test]
     fn the_description_has_the_same_paths_as_the_router() {
         let description: serde_json::Value = serde_json::from_str(read::OPENAPI).unwrap();
         let described: BTreeSet<String> = description["paths"].as_object().unwrap().keys().cloned().collect();
         // OpenAPI has no notation for a parameter that spans slashes.
-        let served: BTreeSet<String> = routes().iter().map(|(path, _)| path.replace("{*", "{")).collect();
+        let paths = routes()
+            .into_iter()
+            .map(|route| route.0)
+            .chain(MailRoutes::all().into_iter().map(|route| route.0));
+        let served: BTreeSet<String> = paths.map(|path| path.replace("{*", "{")).collect();
         assert_eq!(described, served);
     }
 }

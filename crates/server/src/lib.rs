@@ -5,16 +5,20 @@
 mod addresses;
 mod batches;
 mod bulletins;
+mod check;
 mod comparison;
 mod config;
 mod deferred;
 mod directory;
 mod error;
+mod examination;
 mod follower;
+mod former_data;
 mod guest;
 mod http;
 mod invitations;
 mod losses;
+mod mail_http;
 mod member;
 mod mirror;
 mod mirror_server;
@@ -33,12 +37,13 @@ mod salvage;
 mod search;
 mod sockets;
 mod startup;
+mod stored_batch;
 mod subjects;
 mod succession;
 mod witness;
 
 pub use addresses::addresses_of_members;
-pub use batches::{BatchFile, StoredBatch, published_batches, read_batches, stored_batches};
+pub use batches::{BatchFile, published_batches, read_batches};
 pub use bulletins::{
     GateAnswer, GateJson, GateRequest, LetterJson, NoteJson, OrderedJson, OutcomeJson, OwnerAnswer,
     OwnerRequest, PlacedNoteJson, PostedJson, SentJson, socket as owner_socket,
@@ -50,6 +55,7 @@ pub use bulletins::{
     refusal::{OwnerRefusal, Unavailable},
     thefts::marked_name,
 };
+pub use check::check;
 pub use config::{
     BulletinConfig, Config, ConfigError, HttpConfig, LogConfig, LogFormat, MailConfig, MirrorConfig,
     NodeFiles, OutgoingSettings, OwnerConfig, PeerConfig, PublishConfig, share_port,
@@ -61,14 +67,17 @@ pub use directory::restored::Restored;
 pub use directory::{
     admin_keys::KnownAdmins,
     enrolment::{Enrolment, PreparedKey},
-    former_data::{check_former_data, check_latest_data},
+    error::DataError,
     last_backup::{BackupRecord, LastBackup},
     last_run::LastRun,
     layout,
+    recovery_mark::check_recovery_finished,
     service::{Service, is_same_disk, place_of_backups},
 };
 pub use error::RunError;
+pub use examination::examine;
 pub use follower::{check_follower, check_follower_with_key};
+pub use former_data::{check_former_data, check_latest_data};
 pub use http::metrics::DROPPED_LOG_LINES;
 pub use invitations::CallOff;
 use jurat_client::outgoing::Outgoing;
@@ -77,8 +86,8 @@ pub use member::run_member;
 pub use mirror::{Getter, LogShown, MAX_MIRRORS, Peers as LogPeers, PeersError, Source, SourceError};
 pub use mirror_server::{serve_mirrors, sync_mirrors};
 pub use old_formats::add_council_proofs;
+pub use on_disk::OnDisk;
 pub use on_disk::is_unused;
-pub use on_disk::{OnDisk, check, examine};
 pub use pages::policies_of;
 pub use pages::{PageSettings, PinnedAttestor, PinnedFederation, PinnedKey};
 pub use problems::{
@@ -86,7 +95,8 @@ pub use problems::{
     free_federation, problem_of_copy_disk, problem_of_disk, problems_of_registry, registration_of,
 };
 pub use publisher::{
-    BETTER_STORES, BucketReader, BucketTrial, CopyReport, WITHHOLDING_CHECK, WITHOUT_CONDITIONS, audit_copy,
+    BETTER_STORES, BucketReader, BucketTrial, CopyAccessError, CopyReport, WITHHOLDING_CHECK,
+    WITHOUT_CONDITIONS, audit_copy,
 };
 pub use redactions::Withheld;
 pub use restore::{
@@ -99,6 +109,7 @@ pub use search::{MAX_SEARCH_RESULTS, Search, search};
 pub use sockets::Listening;
 pub use startup::run_dir;
 pub use startup::{Role, Startup};
+pub use stored_batch::{StoredBatch, stored_batches};
 pub use subjects::{NoProof, prove};
 pub use succession::{Succession, predecessor_of};
 pub use witness::UNDATED_COSIGNATURES;

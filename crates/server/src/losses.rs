@@ -1,12 +1,10 @@
 //! Missing or damaged data that does not keep a node from starting.
 
-mod keys;
-
 use std::{fmt, sync::Arc};
 
 use jurat_store::{BulletinStore, Journal, LogStore, MirrorDir, StdFs};
 
-use super::Config;
+use crate::{Config, bulletins::lost_keys::lost_keys};
 
 /// The end of the advice about a file of the mail. A start destroys keys and attachments that only the file needed.
 const UNLESS_STARTED: &str = "before the node starts. Once it has started, that is too late: have the node removed from its \
@@ -71,7 +69,7 @@ pub fn losses(config: &Config) -> Vec<Loss> {
         } else if lacks("owner") {
             Some(("owner", "the keys to unread messages and to the node's gates"))
         } else {
-            losses.extend(keys::lost(config).into_iter().flatten().map(Loss::Messages));
+            losses.extend(lost_keys(config).into_iter().flatten().map(Loss::Messages));
             None
         };
         losses.extend(lost.map(|(name, content)| {

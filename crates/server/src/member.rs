@@ -11,10 +11,13 @@ use jurat_store::{BulletinStore, LogError, LogStore, StdFs, Vfs as _};
 use tokio::sync::watch;
 use tracing::info;
 
+use crate::mail_http::MailRoutes;
 use crate::{
     Config, Listening, NodeFiles, RunError,
     bulletins::{Bulletins, OwnerAccess, Standing},
+    check::tell_losses,
     config::duration,
+    directory::restore_date::RestoreDate,
     directory::{
         council_files,
         data_watch::DataWatch,
@@ -23,18 +26,19 @@ use crate::{
         last_stop::{self, Suspect},
         run_mark,
     },
+    examination::examine_if_outdated,
     http::{self, LogView, Shared},
     invitations::{CallOff, Invitations},
     mirror::Mirrors,
-    on_disk::{open_data, recover, rehearse, tell_conversion, tell_losses},
+    on_disk::{open_data, recover, tell_conversion},
     outside_witnesses::{OutsideWitnesses, PlainSigner, Witnessed},
     photos::PhotoLists,
-    problems::{MemberProblems, OwnDirectory, keep_logging},
+    problems::{Alarm, MemberProblems, OwnDirectory, keep_logging},
     publisher::{Place, Publisher, RollbackCheck},
-    salvage::RestoreDate,
-    sockets::{listen, local_address, reach_proxy},
+    sockets::{local_address, reach_proxy},
     witness::{NodeWitness, WitnessedLog, witness_named},
 };
+use jurat_http::listen;
 
 /// Runs a member until `stop` changes. Calls `ready` once it listens. `record` tells commands where its files are.
 pub async fn run_member(
@@ -52,7 +56,7 @@ pub async fn run_member(
     let dialer = reach_proxy(&config.outgoing).await?;
     let place = Place::of(&config, &outgoing)?;
     // Before touching the disk, check that the data belongs to this node and that the node can be reached.
-    rehearse(&config, &files).inspect_err(|_| tell_losses(&config))?;
+    examine_if_outdated(&config, &files).inspect_err(|_| tell_losses(&config))?;
     let dir = open_data(Arc::new(StdFs), &config, &files)?;
     let links = config.links()?.clone();
     let announced = config.announced()?;
@@ -141,12 +145,13 @@ pub async fn run_member(
     );
     let photos = PhotoLists::new(reader.clone(), &config.data);
     let publisher = place.map(|place| {
+        let mail = bulletins.clone();
         let rollback = last_date.map(|journaled| RollbackCheck {
             key: own.cosign.clone(),
             journaled,
-            bulletins: bulletins.clone(),
+            report: Box::new(move || mail.report_rollback()),
         });
-        Publisher::new(place, &config, reader.clone(), cosigners, witnessed.clone(), photos.clone())
+        Publisher::new(place, &config, reader.clone(), cosigners, witnessed.for_publisher(), photos.clone())
             .replicating(member.replication.clone(), config.synchronous(), rollback)
     });
     let publishing = publisher.as_ref().map(Publisher::progress);
@@ -157,6 +162,12 @@ pub async fn run_member(
     };
     let council = Arc::new(OwnCouncil::new(member.clone(), timeouts, stats.clone()));
     let operations = council.operations();
+    let mail = Arc::new(MailRoutes {
+        member: member.clone(),
+        council: council.clone(),
+        bulletins: bulletins.clone(),
+        link_key: seed.signing_key(KeyUse::Link),
+    });
     let shared = Arc::new(Shared {
         witness: NodeWitness::new(
             witness_named(own.cosign.name().clone(), &seed),
@@ -189,8 +200,10 @@ pub async fn run_member(
     let deferred = crate::deferred::start(shared.clone(), &config, operations, stopped.clone());
     // The node notes its federation's admins before any operation can change them.
     shared.read_registry();
-    bulletins.show_alarms_of(&shared);
-    let router = http::router(&shared, &visitors);
+    let services = Arc::downgrade(&shared);
+    bulletins
+        .show_alarms(move || services.upgrade().map_or_default(|it| Alarm::texts(&http::own_alarms(&it))));
+    let router = http::router(&shared, &mail, &visitors);
 
     // The engine and the routes wait for this, so an old snapshot signs and serves nothing.
     let (publisher_thread, compared) = match publisher {

@@ -6,7 +6,7 @@ use jurat_log::{Checkpoint, Note};
 use jurat_member::{Absence, Core, MembershipState, Position, Record};
 use jurat_store::{MAX_CHECKPOINT_BYTES, StdFs, Vfs as _};
 
-use crate::{Config, NodeFiles, RunError};
+use crate::{Config, DataError, NodeFiles};
 
 const ADVICE: &str = "put the current files back. Without them this data directory is lost, and the node needs \
     'jurat council rejoin': docs/recovery.md";
@@ -20,7 +20,7 @@ pub(crate) fn published_size(config: &Config, files: &NodeFiles) -> Option<u64> 
 }
 
 /// Refuses a journal that ends before the last signature in the index. The journal is synced before each flush.
-pub(crate) fn check_journal(config: &Config, stored: &Position, records: &[Record]) -> Result<(), RunError> {
+pub(crate) fn check_journal(config: &Config, stored: &Position, records: &[Record]) -> Result<(), DataError> {
     let Some((signed, ..)) = stored.signed else { return Ok(()) };
     let is_recent = |record: &Record| matches!(record, Record::Cosigned { size, .. } if *size >= signed);
     if records.iter().any(is_recent) { Ok(()) } else { Err(old_journal(config, signed, "index.redb")) }
@@ -31,9 +31,9 @@ pub(crate) fn check_recovered(
     config: &Config,
     core: &Core<StoredLedger>,
     published: Option<u64>,
-) -> Result<(), RunError> {
+) -> Result<(), DataError> {
     if let Some(absence) = core.absence().filter(Absence::is_fatal) {
-        return Err(RunError::Stopped(absence.to_string()));
+        return Err(DataError::Refused(absence.to_string()));
     }
     let (size, signed) = (core.view().head.0.value(), core.position().signed.map_or(0, |(size, ..)| size));
     if let Some(published) =
@@ -45,7 +45,7 @@ pub(crate) fn check_recovered(
         && core.membership() == MembershipState::Member
         && core.history().council().members().count() == 1
     {
-        return Err(RunError::Stopped(format!(
+        return Err(DataError::Refused(format!(
             "{} is an old one: with the journal it has {size} entries, this node has signed {signed}, and there is no \
              other member to ask: {ADVICE}",
             config.data.join("index.redb").display()
@@ -59,10 +59,10 @@ pub(crate) fn check_not_outgrown(
     config: &Config,
     core: &Core<StoredLedger>,
     files: &NodeFiles,
-) -> Result<(), RunError> {
+) -> Result<(), DataError> {
     let is_alone = core.membership() == MembershipState::Member && core.replica().council().size() == 1;
     if is_alone && files.council.as_ref().and_then(CouncilHistory::growth).is_some() {
-        return Err(RunError::Stopped(format!(
+        return Err(DataError::Refused(format!(
             "{} has the solo log, but {} shows that it has grown into a council since: {ADVICE}",
             config.data.display(),
             config.council.display()
@@ -71,8 +71,8 @@ pub(crate) fn check_not_outgrown(
     Ok(())
 }
 
-fn old_journal(config: &Config, signed: u64, evidence: &str) -> RunError {
-    RunError::Stopped(format!(
+fn old_journal(config: &Config, signed: u64, evidence: &str) -> DataError {
+    DataError::Refused(format!(
         "the journal in {} is an old one: {evidence} shows that this node signed a log of {signed} entries, and the \
          journal ends before that: {ADVICE}",
         config.data.join("journal").display()

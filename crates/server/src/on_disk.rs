@@ -1,24 +1,19 @@
 //! A member's data directory: it is opened and recovered at the start, or only checked.
 
-use std::{
-    fs, io,
-    path::{Path, PathBuf},
-    sync::Arc,
-};
+use std::{fs, io, path::Path, sync::Arc};
 
-use jurat_client::outgoing::Outgoing;
 use jurat_council::CouncilHistory;
 use jurat_engine::{Clock, StoredLedger, tell_torn_tail};
 use jurat_member::{Core, Limits, Record, RecoverError, State};
-use jurat_store::{DataDir, FoundJournal, Journal, LogStore, ScratchFs, StdFs, Vfs};
+use jurat_store::{DataDir, FoundJournal, Journal, LogStore, ScratchFs, Vfs};
 use tracing::warn;
 
+use crate::check_recovery_finished;
+use crate::directory::{mail_files, restore_date::RestoreDate};
 use crate::{
-    Config, NodeFiles, RunError, add_council_proofs, bulletins,
+    Config, DataError, NodeFiles, add_council_proofs,
     directory::{council_files::check_proofs, run_mark},
-    losses, old_data,
-    publisher::Place,
-    salvage::{RestoreDate, Salvage},
+    old_data,
 };
 
 /// Contents of a data directory when a node starts.
@@ -36,7 +31,7 @@ pub struct OnDisk {
 
 impl OnDisk {
     /// Opens the log and the journal, and reads the input of [`Core::recover`].
-    pub fn read(dir: &DataDir) -> Result<Self, RunError> {
+    pub fn read(dir: &DataDir) -> Result<Self, DataError> {
         let Found { ledger, state, journal, records } = Found::read(dir)?;
         Ok(Self { ledger, state, journal: resume(journal)?, records })
     }
@@ -51,7 +46,7 @@ struct Found {
 }
 
 impl Found {
-    fn read(dir: &DataDir) -> Result<Self, RunError> {
+    fn read(dir: &DataDir) -> Result<Self, DataError> {
         // The log is created first. So if there is a journal but no index, the index was lost.
         let (store, state) =
             if Journal::is_begun(dir)? { LogStore::open_existing(dir) } else { LogStore::open(dir) }?;
@@ -61,32 +56,32 @@ impl Found {
         }
         let journal = Journal::read(dir)?;
         let records = journal.records().iter().map(|bytes| jurat_codec::decode(bytes));
-        let records = records.collect::<Result<_, _>>().map_err(RunError::Record)?;
+        let records = records.collect::<Result<_, _>>().map_err(DataError::Record)?;
         let state: Option<State> = match &*state {
             [] => None,
-            bytes => Some(State::decode(bytes, store.snapshot()?.as_deref()).map_err(RunError::State)?),
+            bytes => Some(State::decode(bytes, store.snapshot()?.as_deref()).map_err(DataError::State)?),
         };
         Ok(Self { ledger: StoredLedger::new(store)?, state, journal, records })
     }
 }
 
-fn resume(journal: FoundJournal) -> Result<Journal, RunError> {
+fn resume(journal: FoundJournal) -> Result<Journal, DataError> {
     let recovered = journal.resume()?;
     tell_torn_tail(&recovered);
     Ok(recovered.journal)
 }
 
 /// Opens the data directory, which belongs to this node alone.
-pub(crate) fn open_data(vfs: Arc<dyn Vfs>, config: &Config, files: &NodeFiles) -> Result<DataDir, RunError> {
+pub(crate) fn open_data(vfs: Arc<dyn Vfs>, config: &Config, files: &NodeFiles) -> Result<DataDir, DataError> {
     // An interrupted `council accept` leaves this state, in which a new journal would lose the node's promises.
     let aside = config.data_aside(files.genesis.network());
     if aside.exists() && !config.data.join("format").exists() {
         let (aside, data) = (aside.display(), config.data.display());
-        return Err(RunError::Stopped(format!(
+        return Err(DataError::Refused(format!(
             "this node's data was set aside: move {aside} back to {data}"
         )));
     }
-    Salvage::check_finished(config)?;
+    check_recovery_finished(config)?;
     RestoreDate::of(&config.data).check()?;
     if is_unused(&config.data) {
         run_mark::check_first_start(config, files)?;
@@ -102,7 +97,7 @@ pub(crate) fn recover(
     files: &NodeFiles,
     limits: Limits,
     clock: &Clock,
-) -> Result<(Core<StoredLedger>, Journal), RunError> {
+) -> Result<(Core<StoredLedger>, Journal), DataError> {
     let published = old_data::published_size(config, files);
     // These are created after the journal.
     if ["bulletins.redb", "bulletins.mark", "owner"].iter().any(|name| config.data.join(name).exists()) {
@@ -131,28 +126,9 @@ pub(crate) fn recover(
     old_data::check_not_outgrown(config, &core, files)?;
     let further = |given: &&CouncilHistory| given.steps().len() > core.history().steps().len();
     config.check_addresses(files.council.as_ref().filter(further).unwrap_or(core.history()))?;
-    bulletins::check(dir)?;
+    mail_files::check(dir)?;
     // Only now, so that no refusal of data changes the journal.
     Ok((core, resume(journal)?))
-}
-
-/// Checks a node's files without starting it. It reads everything that [`run_dir`](crate::run_dir) would read, and
-/// creates nothing. Before the first start there is no data to check.
-pub fn check(config: &Config, files: &NodeFiles) -> Result<Option<PathBuf>, RunError> {
-    crate::directory::restored::Restored::check(config)?;
-    crate::directory::last_stop::check(config)?;
-    // Opening the data rewrites some of the files that show a loss.
-    tell_losses(config);
-    rehearse(config, files)?;
-    let checked = check_on(Arc::new(StdFs), config, files, || tell_conversion(&config.data))?;
-    Ok(checked.map(|_| config.data.clone()))
-}
-
-/// Logs a warning for each missing or old file that a node can do without.
-pub(crate) fn tell_losses(config: &Config) {
-    for loss in losses(config) {
-        warn!("{loss}");
-    }
 }
 
 /// Logs a warning if the index is about to be converted, which can't be undone.
@@ -160,21 +136,6 @@ pub(crate) fn tell_conversion(data: &Path) {
     if let Some(notice) = LogStore::conversion_notice(data) {
         warn!("{notice}");
     }
-}
-
-/// Tries a start without writing, if there is a sign of old files. A real start would replace the checkpoint before
-/// it refuses, and with it the evidence.
-pub(crate) fn rehearse(config: &Config, files: &NodeFiles) -> Result<(), RunError> {
-    if LogStore::outdated_index(&config.data).is_some() {
-        examine(config, files)?;
-    }
-    Ok(())
-}
-
-/// Like [`check`], but doesn't write anything, not even the files that each start rewrites. So root may run
-/// it, too. Returns the council's history if there is data.
-pub fn examine(config: &Config, files: &NodeFiles) -> Result<Option<Arc<CouncilHistory>>, RunError> {
-    check_on(Arc::new(ScratchFs::default()), config, files, || ())
 }
 
 /// Returns true if a data directory is missing or has no data, like the mount point of a volume that is not mounted.
@@ -188,19 +149,14 @@ pub fn is_unused(data: &Path) -> bool {
     fs::read_dir(data).map_or_else(|_| !data.exists(), |mut entries| !entries.any(is_data))
 }
 
-fn check_on(
+/// Opens a member's data as a start would, and closes it again. Returns the council's history if there is data.
+pub(crate) fn check_stored_data(
     vfs: Arc<dyn Vfs>,
     config: &Config,
     files: &NodeFiles,
     before_recovery: impl FnOnce(),
-) -> Result<Option<Arc<CouncilHistory>>, RunError> {
+) -> Result<Option<Arc<CouncilHistory>>, DataError> {
     let clock = Clock::start();
-    config.checkpoint_policy()?;
-    config.announced()?;
-    config.check_ports()?;
-    config.owner_listen()?;
-    config.check_private()?;
-    Place::of(config, &Outgoing::new(&config.outgoing.of_client(), config.mirror.timeout())?)?;
     if is_unused(&config.data) {
         if config.data.exists() || config.data_aside(files.genesis.network()).exists() {
             open_data(Arc::new(ScratchFs::default()), config, files)?;

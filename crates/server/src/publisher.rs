@@ -50,21 +50,22 @@ use std::{
 
 use jurat_engine::{Cosigners, DiskSpace};
 use jurat_gossip::Backoff;
-use jurat_log::{Checkpoint, Note};
-use jurat_store::LogReader;
+use jurat_log::{Checkpoint, Note, TreeSize};
+use jurat_store::{LogError, LogReader};
 use tokio::{runtime::Handle, sync::watch, time::sleep};
 use tracing::warn;
 
 pub use audit::{CopyReport, audit_copy};
 pub use bucket_reader::{BucketReader, BucketTrial};
 pub use conditions::{BETTER_STORES, WITHOUT_CONDITIONS};
+pub use offline::CopyAccessError;
 pub(crate) use place::{Place, PlaceError};
 pub(crate) use progress::Progress;
 pub use progress::WITHHOLDING_CHECK;
 pub(crate) use redaction_list::{LIST, read_redactions};
 pub(crate) use rollback::RollbackCheck;
 
-use crate::{Config, outside_witnesses::Witnessed, photos::PhotoLists};
+use crate::{Config, photos::PhotoLists};
 use commit::Committed;
 use mode::{Mode, Writers};
 use overwrite::Overwrite;
@@ -100,10 +101,14 @@ const PAGE: &str = "verify.html";
 /// Maximum number of times that a round begins again because another node was faster.
 const MAX_RESTARTS: u32 = 8;
 
+/// Returns the latest checkpoint that readers may see, with its size. A node with outside witnesses waits for them.
+pub(crate) type ServedCheckpoint =
+    Box<dyn Fn(&LogReader) -> Result<Option<(TreeSize, Arc<str>)>, LogError> + Send>;
+
 /// Publishes a log at one place.
 pub(crate) struct Publisher {
     source: Source,
-    witnessed: Witnessed,
+    served: ServedCheckpoint,
     place: Place,
     interval: Duration,
     progress: Progress,
@@ -128,7 +133,7 @@ impl Publisher {
         config: &Config,
         log: LogReader,
         cosigners: Cosigners,
-        witnessed: Witnessed,
+        served: ServedCheckpoint,
         photos: Arc<PhotoLists>,
     ) -> Self {
         let interval = config.publish.as_ref().map_or(1, |publish| publish.interval.max(1));
@@ -136,7 +141,7 @@ impl Publisher {
         Self {
             source: Source::new(config, log, cosigners, photos),
             progress: Progress::new(place.to_string()),
-            witnessed,
+            served,
             place,
             interval: crate::config::duration(interval),
             shown: None,

@@ -4,7 +4,6 @@
 //! since a directory that is half restored looks like a sound one with a shorter log.
 
 mod import;
-mod restore_date;
 mod survey;
 
 use std::{
@@ -25,13 +24,15 @@ use jurat_store::{
     DataDir, DataDirError, DiskError, Journal, JournalError, LogError, LogReader, LogStore, ScratchFs, StdFs,
     catch_damage,
 };
-pub(crate) use restore_date::RestoreDate;
 pub use survey::VerifiedBatches;
 pub(crate) use survey::{OfferedBatches, Survey, certified_checkpoint};
 
-use crate::{Config, NodeFiles, RunError, bulletins, examine};
+use crate::{
+    Config, DataError, NodeFiles,
+    directory::{mail_files, recovery_mark::RECOVERY_MARK, restore_date::RestoreDate},
+    examine,
+};
 
-const MARKER: &str = "recovering";
 const LOG: [&str; 3] = ["index.redb", "index", "log"];
 const JOURNAL: [&str; 2] = ["journal", "synced"];
 
@@ -66,31 +67,20 @@ pub struct Salvage {
 }
 
 impl Salvage {
-    /// Refuses a data directory whose recovery was interrupted or refused.
-    pub fn check_finished(config: &Config) -> Result<(), RunError> {
-        if !config.data.join(MARKER).exists() {
-            return Ok(());
-        }
-        Err(RunError::Stopped(format!(
-            "the recovery of {} has not finished: run 'jurat council rejoin'; docs/recovery.md",
-            config.data.display()
-        )))
-    }
-
     /// Returns true if a node would start with its log and its journal. Fails for a reason that new data won't cure.
-    pub fn is_sound(config: &Config, files: &NodeFiles) -> Result<bool, RunError> {
-        let index = LogStore::check_index(&config.data).map_err(RunError::from);
+    pub fn is_sound(config: &Config, files: &NodeFiles) -> Result<bool, DataError> {
+        let index = LogStore::check_index(&config.data).map_err(DataError::from);
         Ok(unless_lost(index.and_then(|()| examine(config, files)))?.flatten().is_some())
     }
 
     /// Returns the end of a stopped node's log, if it can be continued. Nothing is changed.
-    pub fn usable_log(config: &Config, network: NetworkId) -> Result<Option<LogEnd>, RunError> {
+    pub fn usable_log(config: &Config, network: NetworkId) -> Result<Option<LogEnd>, DataError> {
         let dir = DataDir::open_existing(Arc::new(ScratchFs::default()), &config.data, network)?;
         dir.map_or(Ok(None), |dir| usable_end(&dir))
     }
 
     /// Returns a stopped node's log as its next start would have it, if it can be continued. Nothing is changed.
-    pub fn replayed_log(config: &Config, files: &NodeFiles) -> Result<Option<LogReader>, RunError> {
+    pub fn replayed_log(config: &Config, files: &NodeFiles) -> Result<Option<LogReader>, DataError> {
         let dir =
             DataDir::open_existing(Arc::new(ScratchFs::default()), &config.data, files.genesis.network())?;
         let Some(dir) = dir else { return Ok(None) };
@@ -121,11 +111,11 @@ impl Salvage {
     }
 
     /// Locks or creates a node's data directory. The node doesn't start again until the recovery has finished.
-    pub fn begin(config: &Config, network: NetworkId, owner: &Vkey) -> Result<Self, RunError> {
+    pub fn begin(config: &Config, network: NetworkId, owner: &Vkey) -> Result<Self, DataError> {
         // A further restore would keep the misdated record.
         RestoreDate::of(&config.data).check()?;
         let dir = DataDir::open_for(Arc::new(StdFs), &config.data, network, owner)?;
-        let marker = config.data.join(MARKER);
+        let marker = config.data.join(RECOVERY_MARK);
         durably("create", &marker, File::create(&marker).map(drop))?;
 
         let last = numbers_aside(&config.data).max().unwrap_or(0);
@@ -133,8 +123,8 @@ impl Salvage {
     }
 
     /// Lets the node start again. Returns the place of the files that were set aside, if there are any.
-    pub fn finish(self) -> Result<Option<PathBuf>, RunError> {
-        let marker = self.dir.path().join(MARKER);
+    pub fn finish(self) -> Result<Option<PathBuf>, DataError> {
+        let marker = self.dir.path().join(RECOVERY_MARK);
         durably("remove", &marker, fs::remove_file(&marker))?;
         Ok(self.aside.exists().then_some(self.aside))
     }
@@ -152,7 +142,7 @@ impl Salvage {
         kept: KeptData,
         lost: Vec<MemberName>,
         minimum: &[Checkpoint],
-    ) -> Result<(), RunError> {
+    ) -> Result<(), DataError> {
         let mut records = self.usable_journal()?;
         if kept != KeptData::LogAndJournal {
             records = records_for_rejoin(records, self.network, kept != KeptData::Nothing);
@@ -167,11 +157,11 @@ impl Salvage {
         incarnation.minimum = minimum.iter().map(tree).collect();
         records.push(Record::Incarnation(incarnation));
         self.write_journal(&records)?;
-        bulletins::replace_lost(&self.dir)
+        mail_files::replace_lost(&self.dir)
     }
 
     /// Replaces the log by an empty one, unless it can be continued. Returns the new place of the replaced tiles.
-    pub fn discard_unusable_log(&self) -> Result<Option<PathBuf>, RunError> {
+    pub fn discard_unusable_log(&self) -> Result<Option<PathBuf>, DataError> {
         if usable_end(&self.dir)?.is_some() {
             return Ok(None);
         }
@@ -180,7 +170,7 @@ impl Salvage {
     }
 
     /// Replaces a log that contradicts its published copy by an empty one.
-    pub fn abandon_log(&self) -> Result<(), RunError> {
+    pub fn abandon_log(&self) -> Result<(), DataError> {
         self.set_aside(&JOURNAL)?;
         // Under its usual name, later recoveries would have to reach its checkpoint.
         self.set_aside_as("log", "forked-log")?;
@@ -189,7 +179,7 @@ impl Salvage {
 
     /// Continues a solo log if it contains all these checkpoints, with an entry that records the restoration. Returns
     /// the number of recovered entries.
-    pub fn continue_alone(&self, files: &NodeFiles, minimum: &[Checkpoint]) -> Result<u64, RunError> {
+    pub fn continue_alone(&self, files: &NodeFiles, minimum: &[Checkpoint]) -> Result<u64, DataError> {
         let records = self.usable_journal()?;
         let (store, state) = open_log(&self.dir)?;
         let ledger = StoredLedger::new(store)?;
@@ -207,29 +197,29 @@ impl Salvage {
         let signed = core.position().signed.map(|(size, root, _)| (size, root));
         check_contains(core.ledger(), minimum.iter().map(tree).chain(signed))?;
         if size == 0 {
-            return Err(RunError::Stopped(
+            return Err(DataError::Refused(
                 "no entries were recovered: name a backup or a mirror with --reach, or found a log with a new origin".into(),
             ));
         }
 
         if !core.record_restoration(Digest::from_bytes(rand::random())) {
-            return Err(RunError::Stopped(
+            return Err(DataError::Refused(
                 "this node can't add to the log: it is not its only member".into(),
             ));
         }
         RestoreDate::of(self.dir.path()).write(core.position().time)?;
         self.write_journal(&core.live_records())?;
-        bulletins::replace_lost(&self.dir)?;
+        mail_files::replace_lost(&self.dir)?;
         Ok(size)
     }
 
     /// Fails unless the stored log contains all these checkpoints.
-    pub fn check_reached(&self, minimum: &[Checkpoint]) -> Result<(), RunError> {
+    pub fn check_reached(&self, minimum: &[Checkpoint]) -> Result<(), DataError> {
         check_contains(&StoredLedger::new(open_log(&self.dir)?.0)?, minimum.iter().map(tree))
     }
 
     /// Returns the journal's records, or sets a damaged journal aside.
-    fn usable_journal(&self) -> Result<Vec<Record>, RunError> {
+    fn usable_journal(&self) -> Result<Vec<Record>, DataError> {
         let records = read_journal(&self.dir)?;
         if records.is_none() {
             self.set_aside(&JOURNAL)?;
@@ -237,22 +227,22 @@ impl Salvage {
         Ok(records.unwrap_or_default())
     }
 
-    fn empty_log(&self) -> Result<(), RunError> {
+    fn empty_log(&self) -> Result<(), DataError> {
         self.set_aside(&LOG)?;
         LogStore::open(&self.dir)?;
         Ok(())
     }
 
-    fn write_journal(&self, records: &[Record]) -> Result<(), RunError> {
+    fn write_journal(&self, records: &[Record]) -> Result<(), DataError> {
         let encoded: Vec<_> = records.iter().map(jurat_codec::encode).collect();
         Ok(Journal::open(&self.dir)?.journal.rotate(encoded.iter().map(Vec::as_slice))?)
     }
 
-    fn set_aside(&self, names: &[&str]) -> Result<(), RunError> {
+    fn set_aside(&self, names: &[&str]) -> Result<(), DataError> {
         names.iter().try_for_each(|name| self.set_aside_as(name, name))
     }
 
-    fn set_aside_as(&self, name: &str, new_name: &str) -> Result<(), RunError> {
+    fn set_aside_as(&self, name: &str, new_name: &str) -> Result<(), DataError> {
         let path = self.dir.path().join(name);
         if path.exists() {
             durably("create", &self.aside, fs::create_dir_all(&self.aside))?;
@@ -263,24 +253,24 @@ impl Salvage {
 }
 
 /// Returns the journal's records, or `None` if it is missing or damaged.
-fn read_journal(dir: &DataDir) -> Result<Option<Vec<Record>>, RunError> {
+fn read_journal(dir: &DataDir) -> Result<Option<Vec<Record>>, DataError> {
     let found = Journal::check_begun(dir).and_then(|()| Journal::read(dir));
     let Some(found) = unless_lost(found.map_err(Into::into))? else { return Ok(None) };
     let records = found.records().iter().map(|bytes| jurat_codec::decode(bytes));
-    records.collect::<Result<_, _>>().map(Some).map_err(RunError::Record)
+    records.collect::<Result<_, _>>().map(Some).map_err(DataError::Record)
 }
 
-fn open_log(dir: &DataDir) -> Result<(LogStore, Option<State>), RunError> {
+fn open_log(dir: &DataDir) -> Result<(LogStore, Option<State>), DataError> {
     let (store, state) = LogStore::open_existing(dir)?;
     if state.is_empty() {
         return Ok((store, None));
     }
-    let state = State::decode(&state, store.snapshot()?.as_deref()).map_err(RunError::State)?;
+    let state = State::decode(&state, store.snapshot()?.as_deref()).map_err(DataError::State)?;
     Ok((store, Some(state)))
 }
 
 /// Returns the end of the stored log, unless it is missing, old or damaged.
-fn usable_end(dir: &DataDir) -> Result<Option<LogEnd>, RunError> {
+fn usable_end(dir: &DataDir) -> Result<Option<LogEnd>, DataError> {
     // Opening the log with an old index would replace the checkpoint that shows how long it was.
     if LogStore::outdated_index(dir.path()).is_some() {
         return Ok(None);
@@ -298,11 +288,11 @@ fn tree(checkpoint: &Checkpoint) -> (u64, Digest) {
 }
 
 /// Fails unless the log contains the trees with these sizes and roots.
-fn check_contains(log: &StoredLedger, trees: impl Iterator<Item = (u64, Digest)>) -> Result<(), RunError> {
+fn check_contains(log: &StoredLedger, trees: impl Iterator<Item = (u64, Digest)>) -> Result<(), DataError> {
     let root_at = |size| log.root_at(TreeSize::new(size).ok()?);
     let missed = trees.filter(|(size, root)| root_at(*size) != Some(*root)).map(|(size, _)| size).max();
     let Some(missed) = missed else { return Ok(()) };
-    Err(RunError::Stopped(format!(
+    Err(DataError::Refused(format!(
         "the log has {}, and {}",
         counts::entries(log.head().0),
         Absence::Unrecoverable(missed)
@@ -316,12 +306,12 @@ fn numbers_aside(data: &Path) -> impl Iterator<Item = u32> {
 }
 
 /// Returns `None` for an error which says that the log or the journal is missing, old or damaged.
-fn unless_lost<T>(result: Result<T, RunError>) -> Result<Option<T>, RunError> {
+fn unless_lost<T>(result: Result<T, DataError>) -> Result<Option<T>, DataError> {
     match result {
-        Err(error @ (RunError::Log(LogError::Disk(_)) | RunError::Journal(JournalError::Disk(_)))) => {
+        Err(error @ (DataError::Log(LogError::Disk(_)) | DataError::Journal(JournalError::Disk(_)))) => {
             Err(error)
         }
-        Err(RunError::Log(_) | RunError::Journal(_) | RunError::Recover(_) | RunError::Stopped(_)) => {
+        Err(DataError::Log(_) | DataError::Journal(_) | DataError::Recover(_) | DataError::Refused(_)) => {
             Ok(None)
         }
         result => result.map(Some),
@@ -329,7 +319,7 @@ fn unless_lost<T>(result: Result<T, RunError>) -> Result<Option<T>, RunError> {
 }
 
 /// Syncs the directory in which a name has changed.
-fn durably(action: &'static str, path: &Path, changed: io::Result<()>) -> Result<(), RunError> {
+fn durably(action: &'static str, path: &Path, changed: io::Result<()>) -> Result<(), DataError> {
     let synced = changed.and_then(|()| File::open(path.with_file_name("."))?.sync_all());
     synced.map_err(|error| DataDirError::from(DiskError::new(action, path, error)).into())
 }

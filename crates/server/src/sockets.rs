@@ -3,9 +3,9 @@
 use std::{net::SocketAddr, time::Duration};
 
 use jurat_client::outgoing::Dialer;
-use tokio::net::{TcpListener, TcpSocket};
+use tokio::net::TcpListener;
 
-use crate::{OutgoingSettings, RunError};
+use crate::{ConfigError, OutgoingSettings, RunError};
 
 /// The addresses on which a running node listens.
 #[derive(Debug, Clone, Copy)]
@@ -14,24 +14,6 @@ pub struct Listening {
     pub http: SocketAddr,
     /// Address for links; `None` on a follower.
     pub peer: Option<SocketAddr>,
-}
-
-/// Maximum number of connections that wait to be accepted. The system drops further attempts, and their clients
-/// try again only after a second.
-const BACKLOG: u32 = 4096;
-
-pub(crate) fn listen(
-    what: &'static str,
-    address: SocketAddr,
-    flag: &'static str,
-) -> Result<TcpListener, RunError> {
-    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() };
-    let listener = socket.and_then(|socket| {
-        socket.set_reuseaddr(true)?;
-        socket.bind(address)?;
-        socket.listen(BACKLOG)
-    });
-    listener.map_err(|error| RunError::Listen { what, address, error, flag })
 }
 
 pub(crate) fn local_address(listener: &TcpListener) -> Result<SocketAddr, RunError> {
@@ -46,9 +28,9 @@ pub(crate) async fn reach_proxy(config: &OutgoingSettings) -> Result<Dialer, Run
     let dialer = Dialer::new(config.proxy);
     let checked = tokio::time::timeout(PROXY_PATIENCE, dialer.check()).await;
     let failed = |reason: String| {
-        RunError::Outgoing(format!(
+        RunError::from(ConfigError::Outgoing(format!(
             "{reason}; start the proxy, or remove outgoing.proxy to connect without it"
-        ))
+        )))
     };
     match checked {
         Ok(checked) => checked.map_err(|error| failed(error.to_string()))?,

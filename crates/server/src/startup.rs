@@ -13,11 +13,8 @@ use tokio::sync::watch;
 use tracing::warn;
 
 use crate::{
-    Config, ConfigError, Listening, NodeFiles, RunError,
-    directory::{former_data::check_latest_data, last_run::LastRun},
-    follower::run_follower,
-    member::run_member,
-    on_disk::is_unused,
+    Config, ConfigError, Listening, NodeFiles, RunError, directory::last_run::LastRun,
+    follower::run_follower, former_data::check_latest_data, member::run_member, on_disk::is_unused,
 };
 
 /// Runs the member, follower or guest in a directory, as `jurat run` does, until `stop` changes. Calls `ready` once

@@ -13,7 +13,7 @@ use jurat_member::{
     Core, Effects, Event, Frame, Keys, Limits, Neighbour, RecoverError, Start, former_members,
 };
 use jurat_pbft::{BatchTime, Council, Input, Now, ReplicaId, Sequence, View};
-use jurat_server::{OnDisk, RunError};
+use jurat_server::{DataError, OnDisk};
 use jurat_store::{DataDir, FlushPlan, Journal, MemFs, Operation};
 
 use tokio::sync::watch;
@@ -179,7 +179,7 @@ impl Process {
         Ok(running.core.take_effects())
     }
 
-    fn read(&self, now: u64, setting: &Setting, plant: Option<Plant>) -> Result<Running, RunError> {
+    fn read(&self, now: u64, setting: &Setting, plant: Option<Plant>) -> Result<Running, DataError> {
         let dir = DataDir::open(Arc::new(self.disk.clone()), Path::new("/jurat"), setting.genesis.network())?;
         let mut on_disk = OnDisk::read(&dir)?;
         Plant::tamper_with_disk(plant, setting, &mut on_disk);

@@ -11,7 +11,9 @@ use std::{
 use clap::Args;
 use jurat_client::key_file::KeyFileIoError;
 use jurat_crypto::KeyFileError;
-use jurat_server::{Config, ConfigError, Loss, NodeFiles, Role, RunError, Service, Startup, Withheld};
+use jurat_server::{
+    Config, ConfigError, DataError, Loss, NodeFiles, Role, RunError, Service, Startup, Withheld,
+};
 use jurat_text::names;
 use tokio::{
     runtime::{Builder, Runtime},
@@ -106,10 +108,10 @@ fn start(arguments: &Arguments, dir: &Path) -> Result<(), Failure> {
 
 /// Explains why a node can't read its files, with the remedy if the passphrase is the cause.
 fn locked(error: &RunError, dir: &Path) -> Failure {
-    let RunError::Config(ConfigError::KeyFile(KeyFileIoError::Content {
+    let RunError::Data(DataError::Config(ConfigError::KeyFile(KeyFileIoError::Content {
         error: KeyFileError::PassphraseNeeded | KeyFileError::WrongPassphrase,
         ..
-    })) = error
+    }))) = error
     else {
         return Failure::local(error);
     };

@@ -19,7 +19,7 @@ use jurat_crypto::{Digest, SigningKey, VerifyingKey};
 use jurat_mail::{FileId, Need, NotPaid, Offer, SEALED_CHUNK_BYTES, SecretSeal, Shelf};
 use tracing::warn;
 
-use super::owner::{make_private_dir, private_dir};
+use crate::directory::mail_files::{make_private_dir, private_dir};
 pub use content::FileContent;
 pub(super) use content::{Intake, Staged};
 

@@ -1,63 +1,12 @@
 //! The signs that a node's mail has a gap, and the words in which its owner is told.
 
-use std::{
-    fs::{self, File},
-    io,
-    path::PathBuf,
-};
-
 use jurat_client::time::rfc3339_seconds;
 use jurat_council::CouncilHistory;
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_mail::{BulletinExchange, Gap, GapCause, OpenGap};
 use jurat_pbft::{Epoch, Now};
-use jurat_store::DataDir;
 
 use super::health::LossJson;
-use crate::{
-    Config, RunError,
-    directory::layout::{GUEST_MAIL_GAP, MAIL_GAP},
-};
-
-/// A file that keeps the news of a restore until the node has stored the gap.
-pub(crate) struct GapMark(PathBuf);
-
-impl GapMark {
-    pub(crate) fn of(dir: &DataDir) -> Self {
-        Self(dir.path().join(MAIL_GAP))
-    }
-
-    /// Takes over the mark of a restored guest, which had no data directory to put it in.
-    pub(crate) fn adopt(&self, config: &Config) -> Result<(), RunError> {
-        let outside = Self(GUEST_MAIL_GAP.path(config));
-        if outside.is_set() {
-            self.set()?;
-            // In a read-only directory, a repeated gap is better than a guest that doesn't start.
-            if let Err(error) = outside.clear() {
-                tracing::warn!(%error, "each start reports a gap in the mail until you remove this file");
-            }
-        }
-        Ok(())
-    }
-
-    pub(super) fn is_set(&self) -> bool {
-        self.0.exists()
-    }
-
-    pub(super) fn set(&self) -> Result<(), RunError> {
-        if self.is_set() { Ok(()) } else { self.sync(File::create_new(&self.0).map(drop)) }
-    }
-
-    pub(super) fn clear(&self) -> Result<(), RunError> {
-        if self.is_set() { self.sync(fs::remove_file(&self.0)) } else { Ok(()) }
-    }
-
-    fn sync(&self, changed: io::Result<()>) -> Result<(), RunError> {
-        changed
-            .and_then(|()| File::open(self.0.with_file_name("."))?.sync_all())
-            .map_err(|error| RunError::Owner { path: self.0.clone(), error })
-    }
-}
 
 /// Records the gap that the council's history shows for a member. `known` is the epoch that this run last looked at.
 pub(super) fn detect_in_history(

@@ -1,7 +1,5 @@
 //! Everything that tells the owner whether mail flows. It would expose sources in `/status`, so only the owner gets it.
 
-use std::sync::Weak;
-
 use jurat_bulletin::UnixSeconds;
 use jurat_client::time::rfc3339_seconds;
 use jurat_crypto::{Digest, VerifyingKey};
@@ -10,7 +8,6 @@ use jurat_pbft::Now;
 use serde::{Deserialize, Serialize};
 
 use super::{ExchangeThread, SentJson, Standing, gaps, seconds};
-use crate::problems::Alarm;
 
 /// The state of a node's mail.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -158,7 +155,7 @@ impl ExchangeThread {
     pub(super) fn is_cut_off(&self, exchange: &BulletinExchange) -> bool {
         self.standing
             .guest()
-            .map_or_else(|| exchange.is_cut_off(), |guest| !guest.following.contacts.has_host())
+            .map_or_else(|| exchange.is_cut_off(), |guest| !guest.following.contacts().has_host())
     }
 
     pub(super) fn sent_reports(&self, exchange: &BulletinExchange, now: Now) -> Vec<SentReport> {
@@ -175,13 +172,11 @@ impl ExchangeThread {
     fn alarms(&self, exchange: &BulletinExchange) -> Vec<String> {
         let mut alarms = match &self.standing {
             Standing::Guest(guest) => {
-                let alarms = Alarm::texts(&guest.following.alarms()).into_iter().chain(guest.stall());
+                let alarms = guest.following.alarm_texts().into_iter().chain(guest.stall());
                 alarms.chain(self.bulletins.theft_alarms()).collect()
             }
             Standing::Member(member) => {
-                let services = self.bulletins.services.get().and_then(Weak::upgrade);
-                let mut alarms =
-                    services.map_or_default(|services| Alarm::texts(&crate::http::own_alarms(&services)));
+                let mut alarms = self.bulletins.node_alarms.get().map_or_default(|alarms| alarms());
                 // Changes of gates and ordered messages wait for a synchronous copy. No other copy concerns mail.
                 alarms.extend(member.copy_outage());
                 alarms.extend(member.detail().status.clock.clone());

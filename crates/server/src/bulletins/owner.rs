@@ -3,16 +3,11 @@
 //! A request is one line of JSON, and so is its answer. Scripts may speak HTTP instead
 //! ([`super::owner_http`]). This socket is the only one over which letters pass in plain text.
 
-#[cfg(unix)]
-use std::{
-    fs::Permissions,
-    os::unix::fs::{DirBuilderExt as _, PermissionsExt as _},
-};
 use std::{
     io,
     path::{Path, PathBuf},
     pin::pin,
-    sync::{Arc, Weak},
+    sync::Arc,
     time::Duration,
 };
 
@@ -34,11 +29,11 @@ use super::{
     reader_requests::{ReaderAnswer, ReaderRequest},
     refusal::{OwnerRefusal, Unavailable},
 };
-use crate::{batches::stored_batches, http::private_metrics};
-#[cfg(not(unix))]
-pub(crate) use unsupported::{
-    UnixListener, UnixStream, listen, make_private as make_private_dir, make_private as make_private_file,
+use crate::{
+    directory::mail_files::private_dir, mail_http::metrics::private_metrics, stored_batch::stored_batches,
 };
+#[cfg(not(unix))]
+pub(crate) use unsupported::{UnixListener, UnixStream, listen};
 
 /// A system without file modes can't keep others out. It builds the commands, but runs no node.
 #[cfg(not(unix))]
@@ -49,10 +44,6 @@ mod unsupported {
 
     pub(crate) fn listen(data: &Path) -> io::Result<UnixListener> {
         Err(error(data))
-    }
-
-    pub(crate) fn make_private(path: &Path) -> io::Result<()> {
-        Err(error(path))
     }
 
     fn error(path: &Path) -> io::Error {
@@ -217,38 +208,16 @@ pub fn socket(data: &Path) -> PathBuf {
     private_dir(data).join("socket")
 }
 
-/// Returns the directory that only the node's owner can enter.
-pub(super) fn private_dir(data: &Path) -> PathBuf {
-    data.join("owner")
-}
-
 /// Listens for the owner. An existing socket was left by a crash and can be removed, since the data directory
 /// is locked.
 #[cfg(unix)]
 pub(crate) fn listen(data: &Path) -> io::Result<UnixListener> {
-    make_private_dir(&private_dir(data))?;
+    crate::directory::mail_files::make_private_dir(&private_dir(data))?;
     let path = socket(data);
     match std::fs::remove_file(&path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
         _ => UnixListener::bind(path),
     }
-}
-
-/// Creates a directory that nobody else can enter, or closes an existing one: a copy may have lost its mode.
-#[cfg(unix)]
-pub(super) fn make_private_dir(path: &Path) -> io::Result<()> {
-    std::fs::DirBuilder::new().recursive(true).mode(0o700).create(path)?;
-    let mode = std::fs::metadata(path)?.permissions().mode();
-    if mode & 0o077 != 0 {
-        std::fs::set_permissions(path, Permissions::from_mode(mode & 0o700))?;
-    }
-    Ok(())
-}
-
-/// Restricts access to a file to its owner, whoever could read it before.
-#[cfg(unix)]
-pub(super) fn make_private_file(path: &Path) -> io::Result<()> {
-    std::fs::set_permissions(path, Permissions::from_mode(0o600))
 }
 
 /// Answers the owner until `stop` changes, and then removes the socket.
@@ -333,9 +302,9 @@ async fn answer_command(
 ) -> io::Result<()> {
     // A backup must work while the mail is stuck.
     if let ReaderRequest::Batches(from) = request
-        && let Some(services) = bulletins.services.get().and_then(Weak::upgrade)
+        && let Some(member) = bulletins.member.upgrade()
     {
-        let read = spawn_blocking(move || stored_batches(&services.member.reader, from));
+        let read = spawn_blocking(move || stored_batches(&member.reader, from));
         let answer = match keep_alive(stream, STILL_BUSY, read).await?? {
             Ok(batches) => ReaderAnswer::Batches(batches),
             Err(error) => ReaderAnswer::Refused(OwnerRefusal::Other(error.to_string())),

@@ -6,19 +6,23 @@ use tokio::{net::TcpListener, sync::watch};
 use tracing::warn;
 
 use super::{
-    Bulletins, owner,
+    Bulletins, MailStartError, owner,
     owner_tcp::{Token, serve_tcp},
 };
-use crate::{Config, RunError, sockets::listen};
+use crate::directory::mail_files::private_dir;
+use crate::{Config, DataError};
+use jurat_http::listen;
 
 /// The owner's port, if one is configured.
 pub(crate) struct OwnerAccess(Option<TcpListener>);
 
 impl OwnerAccess {
-    pub(crate) fn bind(config: &Config) -> Result<Self, RunError> {
-        let listener =
-            config.owner_listen()?.map(|address| listen("the node's owner", address, "--owner-listen"));
-        listener.transpose().map(Self)
+    pub(crate) fn bind(config: &Config) -> Result<Self, MailStartError> {
+        let listener = config
+            .owner_listen()
+            .map_err(DataError::from)?
+            .map(|address| listen("the node's owner", address, "--owner-listen"));
+        Ok(Self(listener.transpose()?))
     }
 
     /// Opens the socket in the data directory. The returned future serves it and the port until `stop` changes.
@@ -27,13 +31,13 @@ impl OwnerAccess {
         data: &Path,
         bulletins: Arc<Bulletins>,
         stop: watch::Receiver<bool>,
-    ) -> Result<impl Future<Output = ()> + use<>, RunError> {
+    ) -> Result<impl Future<Output = ()> + use<>, DataError> {
         // The path of a Unix socket is limited to about a hundred bytes. A node with a longer one still keeps its log.
         let socket = owner::listen(data).inspect_err(|error| {
             let path = owner::socket(data);
             warn!(%error, path = %path.display(), "can't open the socket for the node's owner: `jurat dm` and `jurat gate` don't work");
         });
-        let unusable = |error| RunError::Owner { path: owner::private_dir(data), error };
+        let unusable = |error| DataError::Owner { path: private_dir(data), error };
         let token = self.0.as_ref().map(|_| Token::open(data)).transpose().map_err(unusable)?;
 
         Ok(async move {

@@ -40,7 +40,7 @@ pub(super) async fn events(State(bulletins): State<Arc<Bulletins>>) -> Response 
             let _ = timeout(QUIET, changes.changed()).await;
         }
     });
-    (crate::http::events::STREAM_HEADERS, Body::new(Outflow(waiting))).into_response()
+    (crate::mail_http::events::STREAM_HEADERS, Body::new(Outflow(waiting))).into_response()
 }
 
 /// The messages and posts that a stream has passed.

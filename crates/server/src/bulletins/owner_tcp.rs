@@ -21,10 +21,11 @@ use zeroize::Zeroizing;
 
 use super::{
     Bulletins,
-    owner::{AT_ONCE, private_dir},
+    owner::AT_ONCE,
     owner_http::router,
     secret_files::{read_start, write_new},
 };
+use crate::directory::mail_files::private_dir;
 
 /// The header that a request needs, as `curl --header @FILE` takes it.
 const FILE: &str = "authorization";

@@ -12,7 +12,7 @@ use super::{
     refusal::OwnerRefusal,
     thefts::marked_name,
 };
-use crate::batches::StoredBatch;
+use crate::stored_batch::StoredBatch;
 
 /// A request of a command. Gates and letters are named as in an [`OwnerRequest`].
 #[derive(Debug, Serialize, Deserialize)]

@@ -14,8 +14,10 @@ use jurat_crypto::SigningKey;
 use jurat_mail::{SEALED_SECRET_BYTES, SecretSeal};
 use zeroize::Zeroizing;
 
-use super::owner::make_private_dir;
-use crate::directory::replacement::{Kind, replace};
+use crate::directory::{
+    mail_files::make_private_dir,
+    replacement::{Kind, replace},
+};
 
 /// A directory of secrets. The names of its files reveal nothing but their numbers.
 #[derive(Debug)]
@@ -103,14 +105,6 @@ pub(super) fn write_new(path: &Path, secret: &[u8]) -> io::Result<()> {
         let _ = fs::remove_file(path);
     }
     written
-}
-
-/// Checks that the secrets in a directory can be read, if it exists.
-pub(super) fn check(dir: &Path) -> io::Result<()> {
-    match fs::read_dir(dir) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        entries => entries?.try_for_each(|entry| File::open(entry?.path()).map(drop)),
-    }
 }
 
 /// Overwrites a file and removes it.

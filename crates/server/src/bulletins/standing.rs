@@ -46,7 +46,7 @@ impl Standing {
     pub(super) fn log(&self) -> &LogReader {
         match self {
             Self::Member(member) => &member.reader,
-            Self::Guest(guest) => &guest.following.log.reader,
+            Self::Guest(guest) => guest.following.log(),
         }
     }
 
@@ -54,7 +54,7 @@ impl Standing {
     pub(super) fn commitments(&self) -> Commitments {
         match self {
             Self::Member(member) => member.commitments(),
-            Self::Guest(guest) => Commitments::read_only(guest.following.log.reader.clone()),
+            Self::Guest(guest) => Commitments::read_only(guest.following.log().clone()),
         }
     }
 
@@ -88,7 +88,7 @@ impl Standing {
         if self.is_former_member(own) {
             return Err("nothing was sent: this node has left the council".into());
         }
-        if let Some(refusal) = self.guest().and_then(|guest| guest.following.contacts.refusal()) {
+        if let Some(refusal) = self.guest().and_then(|guest| guest.following.contacts().refusal()) {
             return Err(format!("nothing was sent: {refusal}"));
         }
         if self

@@ -1,7 +1,7 @@
 //! Restores bulletins, mail and gates from the disk, and starts their thread.
 
 use std::{
-    sync::{Arc, Mutex, OnceLock, RwLock, atomic::AtomicU64},
+    sync::{Arc, Mutex, OnceLock, RwLock, Weak, atomic::AtomicU64},
     thread::JoinHandle,
 };
 
@@ -20,21 +20,39 @@ use super::{
     council_price::CouncilPrice,
     files::Files,
     fresh_entropy,
-    gaps::GapMark,
-    owner,
     queue::Queue,
     rows::{self, Row, changes, row_of},
     seconds,
-    secret_files::{self, SecretFiles},
+    secret_files::SecretFiles,
     storage_keys::StorageKeys,
     streams::Streams,
     transfers::Transfers,
 };
-use crate::{RunError, config::MailConfig};
+use crate::directory::mail_files::{
+    GapMark, PREKEYS, STORAGE_KEYS, make_private_dir, make_private_file, mark_if_lost, private_dir,
+};
+use crate::{DataError, config::MailConfig};
+use jurat_http::ListenError;
 
-/// Names of the directories of secrets.
-const PREKEYS: &str = "prekeys";
-const STORAGE_KEYS: &str = "storage-keys";
+/// The reason why a node's mail can't start.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum MailStartError {
+    /// The settings, the stored mail or its keys can't be used.
+    #[error(transparent)]
+    Data(#[from] DataError),
+    /// The owner's port can't be opened.
+    #[error(transparent)]
+    Listen(#[from] ListenError),
+    /// The thread can't be started.
+    #[error("can't start a thread: {0}")]
+    Thread(#[from] std::io::Error),
+}
+
+impl From<BulletinStoreError> for MailStartError {
+    fn from(error: BulletinStoreError) -> Self {
+        Self::Data(error.into())
+    }
+}
 
 impl Bulletins {
     /// Restores everything stored that has not expired, and starts the thread.
@@ -43,12 +61,12 @@ impl Bulletins {
         (rules, limits, mail): (Rules, BoardLimits, &MailConfig),
         (name, key): (String, SigningKey),
         standing: Standing,
-    ) -> Result<(Arc<Self>, JoinHandle<()>), RunError> {
+    ) -> Result<(Arc<Self>, JoinHandle<()>), MailStartError> {
         let clock = standing.clock();
         let mark = mark_if_lost(dir)?;
         let store = BulletinStore::open(dir)?;
-        owner::make_private_file(&BulletinStore::path(dir))
-            .map_err(|error| RunError::Owner { path: BulletinStore::path(dir), error })?;
+        make_private_file(&BulletinStore::path(dir))
+            .map_err(|error| DataError::Owner { path: BulletinStore::path(dir), error })?;
 
         let mut exchange = BulletinExchange::new(rules, limits, key.clone(), fresh_entropy());
         exchange.limit_messages(mail.from_anybody);
@@ -57,9 +75,9 @@ impl Bulletins {
         exchange.tell_when_read(mail.read_receipts);
 
         let own = key.verifying_key();
-        let private = owner::private_dir(dir.path());
-        let unusable = |error| RunError::Owner { path: private.clone(), error };
-        owner::make_private_dir(&private).map_err(unusable)?;
+        let private = private_dir(dir.path());
+        let unusable = |error| DataError::Owner { path: private.clone(), error };
+        make_private_dir(&private).map_err(unusable)?;
         let prekeys = SecretFiles::open(&private, PREKEYS, &key).map_err(unusable)?;
         let storage_keys =
             StorageKeys::new(SecretFiles::open(&private, STORAGE_KEYS, &key).map_err(unusable)?);
@@ -103,7 +121,12 @@ impl Bulletins {
             clock,
             queue: Queue::default(),
             patience: dir.write_monitor(),
-            services: OnceLock::new(),
+            member: if let Standing::Member(member) = &standing {
+                Arc::downgrade(member)
+            } else {
+                Weak::new()
+            },
+            node_alarms: OnceLock::new(),
             is_rolled_back: false.into(),
             theft_alarms: Mutex::default(),
             streams: AtomicU64::default(),
@@ -138,44 +161,6 @@ impl Bulletins {
     }
 }
 
-/// Sets the mark of a gap if the store is missing or outdated. Opening the store destroys the signs of both.
-fn mark_if_lost(dir: &DataDir) -> Result<GapMark, RunError> {
-    let mark = GapMark::of(dir);
-    let has_run =
-        owner::private_dir(dir.path()).join(PREKEYS).exists() || dir.path().join("bulletins.mark").exists();
-    if has_run && !BulletinStore::exists(dir)? || BulletinStore::is_outdated(dir.path()) {
-        mark.set()?;
-    }
-    Ok(mark)
-}
-
-/// Marks the gap in a recovered node's mail. Gives the node an empty store if its messages and their keys are both gone,
-/// so that its next start doesn't ask for files that were lost with the disk.
-pub(crate) fn replace_lost(dir: &DataDir) -> Result<(), RunError> {
-    GapMark::of(dir).set()?;
-    let private = owner::private_dir(dir.path());
-    if BulletinStore::exists(dir)? || private.exists() {
-        return Ok(());
-    }
-
-    BulletinStore::open(dir)?;
-    owner::make_private_file(&BulletinStore::path(dir))
-        .and_then(|()| owner::make_private_dir(&private))
-        .map_err(|error| RunError::Owner { path: private, error })
-}
-
-/// Checks that the stored bulletins, mail and gates in a data directory can be read. Creates nothing.
-pub(crate) fn check(dir: &DataDir) -> Result<(), RunError> {
-    if BulletinStore::exists(dir)? {
-        BulletinStore::open(dir)?.read_mail(|_, _| {})?;
-    }
-    let private = owner::private_dir(dir.path());
-    for secrets in [PREKEYS, STORAGE_KEYS].map(|name| private.join(name)) {
-        secret_files::check(&secrets).map_err(|error| RunError::Owner { path: private.clone(), error })?;
-    }
-    Ok(())
-}
-
 /// Restores bulletins that have not expired, oldest first, and removes the others from the disk.
 fn restore(
     exchange: &mut BulletinExchange,
@@ -208,7 +193,7 @@ fn restore_mail(
     (keys, is_new_key): (Vec<StorageKey>, bool),
     mark: &GapMark,
     clock: &Clock,
-) -> Result<(), RunError> {
+) -> Result<(), DataError> {
     let (mut mail, mut gates) = (Vec::new(), Vec::new());
     store.read_mail(|name, value| match row_of(name) {
         Some(Row::Mail(row)) => mail.push((row, value.to_vec())),

@@ -2,11 +2,7 @@
 //!
 //! Such a key is gone for mail and gates at once. Only a quorum can take its seat, so an alarm lasts until then.
 
-use std::{
-    collections::BTreeSet,
-    fmt::Write as _,
-    sync::{PoisonError, Weak},
-};
+use std::{collections::BTreeSet, fmt::Write as _, sync::PoisonError};
 
 use data_encoding::HEXLOWER;
 use jurat_council::{
@@ -121,10 +117,8 @@ impl Bulletins {
     /// come. Without a quorum the member can only go by what it has. One member's report blocks no mail, since that member
     /// may be the thief.
     pub(super) async fn has_caught_up(&self) -> bool {
-        match self.services.get().and_then(Weak::upgrade) {
-            Some(services) => {
-                services.member.has_reported_batches().await || !services.member.detail().is_surely_behind
-            }
+        match self.member.upgrade() {
+            Some(member) => member.has_reported_batches().await || !member.detail().is_surely_behind,
             None => true,
         }
     }

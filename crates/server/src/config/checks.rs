@@ -7,7 +7,7 @@ use jurat_link::check_private;
 
 use super::{Config, ConfigError};
 use crate::{
-    RunError,
+    DataError,
     directory::{layout::SETTINGS, restored::Restored},
     on_disk::is_unused,
 };
@@ -45,13 +45,13 @@ impl Config {
     /// Refuses a solo log without its data: nobody could tell it that it has signed before.
     ///
     /// Unused data that was created in `dir` counts too, since a first start may name another place.
-    pub fn check_data(&self, dir: &Path) -> Result<(), RunError> {
+    pub fn check_data(&self, dir: &Path) -> Result<(), DataError> {
         Restored::check(self)?;
         let is_new = |data: &Path| is_unused(data) && data.join("format").exists();
         if !self.needs_data || !is_unused(&self.data) || is_new(&self.data) || is_new(&dir.join("data")) {
             return Ok(());
         }
-        Err(RunError::Stopped(format!(
+        Err(DataError::Refused(format!(
             "{} has no data, and this is a solo log: don't start it without its data, or its key contradicts itself. \
              Mount the volume, or see docs/recovery.md, \"A solo log\"",
             self.data.display()
@@ -59,7 +59,7 @@ impl Config {
     }
 
     /// Refuses the public addresses in the settings of a private-only node. Others are refused when they are dialled.
-    pub(crate) fn check_private(&self) -> Result<(), RunError> {
+    pub(crate) fn check_private(&self) -> Result<(), ConfigError> {
         let mut addresses = vec![("http.listen", self.http.listen.to_string())];
         addresses.extend(self.outgoing.proxy.map(|proxy| ("outgoing.proxy", proxy.to_string())));
         if let Some(peer) = &self.peer {
@@ -70,9 +70,9 @@ impl Config {
 
         for (key, address) in addresses {
             let host = address.rsplit_once(':').map_or(&*address, |(host, _)| host);
-            check_private(host).map_err(|error| RunError::Outgoing(format!("{key}: {error}")))?;
+            check_private(host).map_err(|error| ConfigError::Outgoing(format!("{key}: {error}")))?;
         }
         let bucket = self.publish.as_ref().and_then(|publish| publish.to.to_str()).unwrap_or_default();
-        check_private_url(bucket).map_err(|error| RunError::Outgoing(format!("publish.to: {error}")))
+        check_private_url(bucket).map_err(|error| ConfigError::Outgoing(format!("publish.to: {error}")))
     }
 }

@@ -2,7 +2,7 @@
 
 use std::{io, net::SocketAddr, path::PathBuf};
 
-use jurat_client::key_file::KeyFileIoError;
+use jurat_client::{key_file::KeyFileIoError, outgoing::TlsError};
 use jurat_council::MemberName;
 use jurat_crypto::KeyFileError;
 use jurat_log::PolicyTextError;
@@ -114,6 +114,15 @@ pub enum ConfigError {
     /// The owner's interface has the port of another setting.
     #[error("owner.listen, {0}, and {1} are one port: use two different ports")]
     OwnerPort(SocketAddr, &'static str),
+    /// Other servers or the published copy can't be reached with these settings.
+    #[error("{0}")]
+    Outgoing(String),
+}
+
+impl From<TlsError> for ConfigError {
+    fn from(error: TlsError) -> Self {
+        Self::Outgoing(error.to_string())
+    }
 }
 
 impl From<KeyFileError> for ConfigError {

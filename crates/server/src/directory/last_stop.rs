@@ -5,6 +5,7 @@
 //! a losing clone would publish its own branch, and stop the rightful node.
 
 use std::{
+    fmt::Display,
     fs::{self, File},
     io::{self, Write as _},
 };
@@ -14,7 +15,7 @@ use jurat_engine::Stopped;
 use jurat_member::Halt;
 
 use super::{layout::LAST_STOP, new_copy::NewCopy};
-use crate::{Config, RunError, config::read_bounded};
+use crate::{Config, DataError, config::read_bounded};
 use jurat_engine::unix_millis;
 
 /// The line in the record of a solo node that has forked from its copy, or that a clone has evicted.
@@ -95,17 +96,17 @@ fn has_forked(config: &Config) -> bool {
 }
 
 /// Refuses a node that has stopped at a fork, unless its operator keeps its branch by asking for a new copy.
-pub(crate) fn check(config: &Config) -> Result<(), RunError> {
+pub(crate) fn check(config: &Config) -> Result<(), DataError> {
     let Some(reason) = LastStop::open_fork(config).filter(|_| !NewCopy::of(config).is_allowed()) else {
         return Ok(());
     };
-    Err(RunError::Stopped(format!(
+    Err(DataError::Refused(format!(
         "this node has forked from its published copy, and doesn't start until you run 'jurat council rejoin' or start \
          a new copy: docs/recovery.md, \"A fork\". It stopped at {reason}"
     )))
 }
 
-pub(crate) fn record(config: &Config, reason: &RunError, suspect: Suspect) {
+pub(crate) fn record(config: &Config, reason: &dyn Display, suspect: Suspect) {
     write(config, &format!("{reason}\n{}", suspect.line()));
 }
 

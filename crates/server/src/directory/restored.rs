@@ -6,7 +6,7 @@
 use std::path::PathBuf;
 
 use super::layout::FROM_BACKUP;
-use crate::{Config, RunError, config::read_bounded};
+use crate::{Config, DataError, config::read_bounded};
 
 /// A node's directory that comes from a backup.
 #[derive(Debug)]
@@ -28,9 +28,9 @@ impl Restored {
     }
 
     /// Refuses a restored node whose operator has not started its recovery.
-    pub fn check(config: &Config) -> Result<(), RunError> {
+    pub fn check(config: &Config) -> Result<(), DataError> {
         let Some(Self { time, .. }) = Self::of(config) else { return Ok(()) };
-        Err(RunError::Stopped(format!(
+        Err(DataError::Refused(format!(
             "this node was restored from a backup of {time}, and has forgotten what it signed and withheld since: make \
              sure that the old node never runs again, then run 'jurat council rejoin'. If this is the backup itself, work on a copy \
              instead: docs/recovery.md"

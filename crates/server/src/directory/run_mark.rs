@@ -12,14 +12,14 @@ use std::{
 use jurat_crypto::Digest;
 use tracing::warn;
 
-use crate::{Config, NodeFiles, RunError};
+use crate::{Config, DataError, NodeFiles};
 
 const CONTENT: &str = "This node has run. While this file exists, it refuses to start without its data.\n";
 
 /// Fails if the key has run in this network. Call it when there is no data.
-pub(crate) fn check_first_start(config: &Config, files: &NodeFiles) -> Result<(), RunError> {
+pub(crate) fn check_first_start(config: &Config, files: &NodeFiles) -> Result<(), DataError> {
     let Some(mark) = places(config, files).into_iter().find(|place| place.exists()) else { return Ok(()) };
-    Err(RunError::Stopped(format!(
+    Err(DataError::Refused(format!(
         "{} has no data, but this node has run before, as {} records: don't start it without its data, or its key \
          contradicts itself. Mount the volume, or see docs/recovery.md",
         config.data.display(),

@@ -20,6 +20,7 @@ use tokio::sync::watch;
 use tracing::{error, info};
 
 use super::Following;
+use crate::guest::FollowedLog as _;
 use crate::witness::WitnessError;
 
 /// Number of bytes in memory at which the store is flushed.

@@ -22,6 +22,10 @@ use crate::http::{
     records, search, subjects, tiles, witness, writers,
 };
 use crate::{follower::Following, mirror::Mirrors, pages::PageSettings, witness::NodeWitness};
+use jurat_http::headers::TEXT;
+use jurat_http::metrics::labelled;
+use jurat_http::metrics::plain_counters;
+use jurat_http::metrics::plain_gauges;
 
 impl FromRef<Arc<Following>> for LogView {
     fn from_ref(following: &Arc<Following>) -> Self {
@@ -163,7 +167,7 @@ async fn front_page(State(following): State<Arc<Following>>, headers: HeaderMap)
          /checkpoint  /tile/  /logs  /status  /readyz  /metrics  /openapi.json\n",
         status.name, status.role, status.origin, status.log_size, status.root
     );
-    ([(header::CONTENT_TYPE, read::TEXT)], text).into_response()
+    ([(header::CONTENT_TYPE, TEXT)], text).into_response()
 }
 
 async fn not_found() -> Problem {
@@ -203,7 +207,7 @@ impl Collector for FollowerMetrics {
             ("uptime_seconds", "Seconds since the start", status.uptime),
             crate::problems::gauge(&status.problems),
         ];
-        metrics::plain_gauges(&mut encoder, own)?;
+        plain_gauges(&mut encoder, own)?;
         writers::disk_metrics(&mut encoder, DiskSpace::of(&following.data), following.lacks_room())?;
         let stats = &following.http_stats;
         let own = [
@@ -211,18 +215,12 @@ impl Collector for FollowerMetrics {
             ("refused_attestations", "Attestations refused over HTTP", stats.refused.load(Relaxed)),
             ("witness_forks", "Requests that proved a fork of another log", following.witness.forks()),
         ];
-        metrics::plain_counters(&mut encoder, own)?;
+        plain_counters(&mut encoder, own)?;
         let http = [
             ("overloaded", stats.overloaded.load(Relaxed) + following.bodies.refused()),
             ("connection", stats.connections_refused.load(Relaxed)),
         ];
-        metrics::labelled(
-            &mut encoder,
-            "http_refused",
-            "Requests and connections turned away",
-            "reason",
-            http,
-        )?;
+        labelled(&mut encoder, "http_refused", "Requests and connections turned away", "reason", http)?;
         let passed = following.council.counts();
         let passed = [
             ("answered", &passed.answered),
@@ -234,6 +232,6 @@ impl Collector for FollowerMetrics {
         ];
         let passed = passed.map(|(outcome, count)| (outcome, count.load(Relaxed)));
         let help = "Requests that were passed on to the council";
-        metrics::labelled(&mut encoder, "passed_on", help, "outcome", passed)
+        labelled(&mut encoder, "passed_on", help, "outcome", passed)
     }
 }

@@ -10,7 +10,13 @@ use jurat_client::without_passwords;
 use jurat_engine::unix_millis;
 use tracing::{info, warn};
 
-use crate::problems::{Alarm, AlarmKind};
+/// An alarm about a guest's contact with the council.
+pub(crate) struct ContactAlarm {
+    /// The alarm in words.
+    pub(crate) text: String,
+    /// True if the node is a new guest, whose federation has not vouched for it yet.
+    pub(crate) is_unvouched: bool,
+}
 
 /// The reason why a visit failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -82,21 +88,26 @@ impl Contacts {
         self.alarm().filter(|_| is_refused && !self.has_host()).map(|alarm| alarm.text)
     }
 
-    pub(crate) fn alarm(&self) -> Option<Alarm> {
+    /// Returns an alarm if no member carries this node's mail, or too many are silent.
+    pub(crate) fn alarm(&self) -> Option<ContactAlarm> {
         let state = self.lock();
         let troubles =
             state.visits.iter().map(|(url, visit)| Some(format!("{url}: {}", visit.as_ref().err()?)));
         match troubles.collect::<Option<Vec<_>>>() {
             Some(all) if !all.is_empty() => {
-                let is_new = state.visits.values().any(|visit| matches!(visit, Err(Trouble::Unvouched(_))));
-                let kind = if is_new { AlarmKind::Unvouched } else { AlarmKind::Other };
-                Some(kind.of(format!("no member carries this node's mail ({})", all.join("; "))))
+                let is_unvouched =
+                    state.visits.values().any(|visit| matches!(visit, Err(Trouble::Unvouched(_))));
+                let text = format!("no member carries this node's mail ({})", all.join("; "));
+                Some(ContactAlarm { text, is_unvouched })
             }
             _ if state.silent.is_empty() => None,
-            _ => Some(Alarm::other(format!(
-                "there is no recent word from {}: they are down or not upgraded, or mail is withheld; name more members with 'jurat peer add'",
-                state.silent.join(", ")
-            ))),
+            _ => Some(ContactAlarm {
+                text: format!(
+                    "there is no recent word from {}: they are down or not upgraded, or mail is withheld; name more members with 'jurat peer add'",
+                    state.silent.join(", ")
+                ),
+                is_unvouched: false,
+            }),
         }
     }
 

@@ -21,8 +21,9 @@ use super::{Guest, contacts::Trouble, files::Transfers};
 use crate::{
     bulletins::{Bulletins, fresh_entropy, seconds},
     guest::UNVOUCHED,
-    http::{OCTETS, guests::MAX_VISIT_BYTES},
+    mail_http::guests::MAX_VISIT_BYTES,
 };
+use jurat_http::headers::OCTETS;
 
 const PATH: &str = "/api/v1/guests";
 /// Time limit for a request and its answer.
@@ -65,7 +66,7 @@ impl Courier {
     pub(super) async fn run(mut self) {
         loop {
             let ended = self.keep_visiting().await;
-            self.guest.following.contacts.note(&self.url, ended);
+            self.guest.following.contacts().note(&self.url, ended);
             sleep(Duration::from_millis(self.backoff.failed(rand::random()))).await;
         }
     }
@@ -123,10 +124,7 @@ impl Courier {
         }
         let json = self.ask("/api/v1/council", None, MAX_HISTORY_BYTES).await?;
         let following = self.guest.following.clone();
-        spawn_blocking(move || following.rules.adopt(&json, &following.mirrors))
-            .await
-            .map_err(failed)?
-            .map_err(failed)?;
+        spawn_blocking(move || following.adopt_history(&json)).await.map_err(failed)?.map_err(failed)?;
         self.council_due = Instant::now() + COUNCIL_INTERVAL;
         Ok(())
     }
@@ -155,10 +153,10 @@ impl Courier {
         });
         self.session = ended.await;
         self.backoff.succeeded();
-        self.guest.following.contacts.note(&self.url, Ok(()));
+        self.guest.following.contacts().note(&self.url, Ok(()));
         // The log comes over the same line, and must not wait for a back-off of its own.
         if polls {
-            self.guest.following.mirrors.has_reached(&self.url);
+            self.guest.following.has_reached(&self.url);
         }
         Ok(true)
     }
@@ -168,7 +166,7 @@ impl Courier {
             self.bulletins.call(|exchange, now| exchange.silent_members(now)).await.unwrap_or_default();
         let history = self.guest.history.borrow();
         let seats = silent.iter().filter_map(|key| history.seat_with_link(key));
-        self.guest.following.contacts.note_silent(seats.map(|seat| seat.member.name.to_string()).collect());
+        self.guest.following.contacts().note_silent(seats.map(|seat| seat.member.name.to_string()).collect());
     }
 
     /// Sends a sealed request, and opens the reply.

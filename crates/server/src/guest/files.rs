@@ -18,7 +18,7 @@ use super::{
 };
 use crate::{
     bulletins::{files::Files, seconds},
-    http::guests::MAX_CHUNKS,
+    mail_http::guests::MAX_CHUNKS,
 };
 
 /// Time for which other couriers leave a file to the one that has moved a part of it.

@@ -16,11 +16,12 @@ use jurat_trust::{Act, ProposalId, SignedOperation};
 use prometheus_client::{collector::Collector, encoding::DescriptorEncoder};
 use serde_json::Value;
 
-use super::{
-    BRIEF, LogView,
+use super::LogView;
+use crate::redactions::Withheld;
+use jurat_http::{
+    headers::BRIEF,
     metrics::{plain_counters, plain_gauges},
 };
-use crate::redactions::Withheld;
 
 /// `GET /api/v1/redactions`: all entries that are withheld or erased here.
 pub(crate) async fn list(State(log): State<LogView>, reads: Reads) -> Result<Response, Problem> {

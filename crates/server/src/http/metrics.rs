@@ -23,12 +23,11 @@ use prometheus_client::{
     registry::Registry,
 };
 
-use super::{
-    bulletin_metrics::BulletinMetrics, mirror_metrics::MirrorMetrics, publish_metrics::PublishMetrics,
-    state::Shared,
-};
+use super::{mirror_metrics::MirrorMetrics, publish_metrics::PublishMetrics, state::Shared};
+use crate::mail_http::metrics::BulletinMetrics;
 use jurat_api::status_json::MemberStatus;
 use jurat_engine::version;
+use jurat_http::metrics::{labelled, labelled_gauge, plain_counters, plain_gauges};
 
 const OPENMETRICS: HeaderValue =
     HeaderValue::from_static("application/openmetrics-text; version=1.0.0; charset=utf-8");
@@ -313,65 +312,6 @@ fn member_programs(encoder: &mut DescriptorEncoder<'_>, members: &[MemberStatus]
         let Some(version) = &member.version else { continue };
         let labels: Label = vec![("member", member.name.clone()), ("version", version.clone())];
         present.encode(family.encode_family(&labels)?)?;
-    }
-    Ok(())
-}
-
-/// Encodes gauges without labels, each given by its name, help text and value.
-pub(crate) fn plain_gauges(
-    encoder: &mut DescriptorEncoder<'_>,
-    values: impl IntoIterator<Item = (&'static str, &'static str, u64)>,
-) -> std::fmt::Result {
-    for (name, help, value) in values {
-        let gauge = ConstGauge::new(as_gauge(value));
-        gauge.encode(encoder.encode_descriptor(name, help, None, gauge.metric_type())?)?;
-    }
-    Ok(())
-}
-
-/// Encodes counters without labels, each given by its name, help text and value.
-pub(crate) fn plain_counters(
-    encoder: &mut DescriptorEncoder<'_>,
-    values: impl IntoIterator<Item = (&'static str, &'static str, u64)>,
-) -> std::fmt::Result {
-    for (name, help, value) in values {
-        let counter = ConstCounter::new(value);
-        counter.encode(encoder.encode_descriptor(name, help, None, counter.metric_type())?)?;
-    }
-    Ok(())
-}
-
-fn as_gauge(value: u64) -> i64 {
-    i64::try_from(value).unwrap_or(i64::MAX)
-}
-
-pub(crate) fn labelled<N: Into<String>>(
-    encoder: &mut DescriptorEncoder<'_>,
-    name: &str,
-    help: &str,
-    label: &'static str,
-    values: impl IntoIterator<Item = (N, u64)>,
-) -> std::fmt::Result {
-    let zero = ConstCounter::new(0_u64);
-    let mut family = encoder.encode_descriptor(name, help, None, zero.metric_type())?;
-    for (value, count) in values {
-        let labels: Label = vec![(label, value.into())];
-        ConstCounter::new(count).encode(family.encode_family(&labels)?)?;
-    }
-    Ok(())
-}
-
-fn labelled_gauge(
-    encoder: &mut DescriptorEncoder<'_>,
-    name: &str,
-    help: &str,
-    values: impl IntoIterator<Item = (String, u64)>,
-) -> std::fmt::Result {
-    let zero = ConstGauge::new(0_i64);
-    let mut family = encoder.encode_descriptor(name, help, None, zero.metric_type())?;
-    for (value, number) in values {
-        let labels: Label = vec![("member", value)];
-        ConstGauge::new(as_gauge(number)).encode(family.encode_family(&labels)?)?;
     }
     Ok(())
 }

@@ -12,8 +12,11 @@ use jurat_crypto::Digest;
 use jurat_http::{Lane, Problem, Reads};
 use jurat_store::DiskError;
 
-use super::{read, state::Shared};
+use super::state::Shared;
 use crate::mirror::Mirrors;
+use jurat_http::headers::BRIEF;
+use jurat_http::headers::JSON;
+use jurat_http::headers::TEXT;
 
 impl FromRef<Arc<Shared>> for Mirrors {
     fn from_ref(shared: &Arc<Shared>) -> Self {
@@ -40,7 +43,7 @@ pub(crate) async fn checkpoint(
     let Ok(origin) = origin.parse::<Digest>() else { return missing() };
     match from_disk(&reads, move || mirrors.checkpoint(&origin)).await {
         Ok(Some(note)) => {
-            ([(header::CONTENT_TYPE, read::TEXT), (header::CACHE_CONTROL, read::BRIEF)], note).into_response()
+            ([(header::CONTENT_TYPE, TEXT), (header::CACHE_CONTROL, BRIEF)], note).into_response()
         }
         Ok(None) => missing(),
         Err(problem) => problem.into_response(),
@@ -60,8 +63,7 @@ pub(crate) async fn council(
     let Ok(origin) = origin.parse::<Digest>() else { return missing() };
     match from_disk(&reads, move || mirrors.council(&origin)).await {
         Ok(Some(history)) => {
-            ([(header::CONTENT_TYPE, read::JSON), (header::CACHE_CONTROL, read::BRIEF)], history)
-                .into_response()
+            ([(header::CONTENT_TYPE, JSON), (header::CACHE_CONTROL, BRIEF)], history).into_response()
         }
         Ok(None) => missing(),
         Err(problem) => problem.into_response(),

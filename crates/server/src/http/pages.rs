@@ -8,10 +8,11 @@ use axum::{
     response::{IntoResponse, Response},
 };
 
-use super::{Shared, read::BRIEF};
+use super::Shared;
 use crate::pages::PageSettings;
+use jurat_http::headers::BRIEF;
+use jurat_http::headers::HTML;
 
-pub(crate) const HTML: HeaderValue = HeaderValue::from_static("text/html; charset=utf-8");
 /// Headers in addition to the policy in the page itself. They stop other sites from showing the page in a
 /// frame and having its readers click there.
 const SAFETY: [(HeaderName, HeaderValue); 3] = [

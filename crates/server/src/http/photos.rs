@@ -14,7 +14,8 @@ use jurat_http::{Lane, Problem, Reads};
 use jurat_log::LeafIndex;
 use jurat_trust::KeyBytes;
 
-use super::{BRIEF, LogView, OCTETS};
+use super::LogView;
+use jurat_http::headers::{BRIEF, OCTETS};
 
 type Fields = Result<Query<Vec<(String, String)>>, QueryRejection>;
 

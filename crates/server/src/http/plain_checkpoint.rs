@@ -12,7 +12,8 @@ use jurat_log::{LeafIndex, Note};
 use jurat_store::LogError;
 use serde::Deserialize;
 
-use super::{BRIEF, LogView, Shared, TEXT};
+use super::{LogView, Shared};
+use jurat_http::headers::{BRIEF, TEXT};
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]

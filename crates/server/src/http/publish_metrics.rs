@@ -2,8 +2,8 @@
 
 use prometheus_client::{collector::Collector, encoding::DescriptorEncoder};
 
-use super::metrics::{plain_counters, plain_gauges};
 use crate::publisher::Progress;
+use jurat_http::metrics::{plain_counters, plain_gauges};
 
 /// Metrics of a node that publishes its log.
 #[derive(Debug)]

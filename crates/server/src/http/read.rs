@@ -5,7 +5,7 @@ use std::sync::{Arc, atomic::Ordering};
 use axum::{
     Json,
     extract::{RawQuery, State},
-    http::{HeaderMap, HeaderValue, StatusCode, header},
+    http::{HeaderMap, StatusCode, header},
     response::{IntoResponse, Response},
 };
 use jurat_api::counts;
@@ -24,13 +24,9 @@ use crate::{
     publisher::Progress,
     witness::NodeWitness,
 };
-
-pub(crate) const TEXT: HeaderValue = HeaderValue::from_static("text/plain; charset=utf-8");
-pub(crate) const OCTETS: HeaderValue = HeaderValue::from_static("application/octet-stream");
-pub(crate) const JSON: HeaderValue = HeaderValue::from_static("application/json");
-/// Cache control for answers that change: long enough to serve a crowd, short enough to be fresh.
-pub(crate) const BRIEF: HeaderValue = HeaderValue::from_static("public, max-age=1");
-pub(crate) const FOR_EVER: HeaderValue = HeaderValue::from_static("public, max-age=31536000, immutable");
+use jurat_http::headers::BRIEF;
+use jurat_http::headers::JSON;
+use jurat_http::headers::TEXT;
 
 /// Creates the checkpoint of an empty log, signed with a member's log key. It needs no quorum.
 pub(crate) fn empty_checkpoint(origin: &Origin, name: &KeyName, seed: &Seed) -> Arc<str> {

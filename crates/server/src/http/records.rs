@@ -27,7 +27,8 @@ use jurat_store::{LogError, LogReader};
 use serde::{Deserialize, Serialize};
 
 use self::selection::{Kind, Selection};
-use super::{PAGE_BYTES, hidden, intake::Intake, read::BRIEF, state::LogView};
+use super::{PAGE_BYTES, hidden, intake::Intake, state::LogView};
+use jurat_http::headers::BRIEF;
 
 /// Maximum number of records in an answer and in a request.
 const MAX_RECORDS: u64 = 1024;

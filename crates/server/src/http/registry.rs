@@ -20,11 +20,9 @@ use jurat_store::{LogError, LogReader};
 use jurat_trust::{Act, Registry, Rejection, SignedOperation};
 use serde_json::Value;
 
-use super::{
-    read::{BRIEF, JSON},
-    state::Shared,
-};
+use super::state::Shared;
 use crate::problems::{Upkeep, is_adopting};
+use jurat_http::headers::{BRIEF, JSON};
 
 /// `GET /api/v1/registry` and the other queries to the registry: see [`Query`] and [`KeyQuery`].
 pub(crate) async fn answer(

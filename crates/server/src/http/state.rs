@@ -34,7 +34,7 @@ pub(crate) struct Shared {
     /// The last registry operation that waited for a synchronous copy at the start.
     pub(crate) held_operation: Option<LeafIndex>,
     pub(crate) bulletins: Arc<Bulletins>,
-    /// The key to which guests seal their visits.
+    /// The key with which the node signs as its federation's admin.
     pub(crate) link_key: SigningKey,
     /// The last known number of proposals that wait for this member's vote.
     pub(crate) waiting_votes: AtomicU64,

@@ -17,8 +17,9 @@ use jurat_http::{IsDownload, Lane, Problem, Reads};
 use jurat_log::{LeafIndex, Redaction, TILE_WIDTH, TileCoord, TileError, TileKind};
 use jurat_store::LogError;
 
-use super::{BRIEF, FOR_EVER, LogView, OCTETS, download::LargeBundle, hidden};
+use super::{LogView, download::LargeBundle, hidden};
 use crate::mirror::Mirrors;
+use jurat_http::headers::{BRIEF, FOR_EVER, OCTETS};
 
 /// Size in bytes above which a bundle is read piece by piece, as its client takes it.
 const LARGE_BYTES: usize = 256 << 10;

@@ -24,7 +24,7 @@ use jurat_http::{ClientAddress, Problem};
 use jurat_text::Command;
 use serde_json::Value;
 
-use super::{HTML, cors::OPERATORS_PATHS};
+use super::cors::OPERATORS_PATHS;
 use crate::{
     Config,
     directory::{
@@ -33,6 +33,7 @@ use crate::{
     },
     mirror::Mirrors,
 };
+use jurat_http::headers::HTML;
 
 /// The checks whose problems say how the node or its keys could be lost or stolen.
 const PRIVATE_CHECKS: [&str; 4] = ["backup", "federation", "key", "solo log"];

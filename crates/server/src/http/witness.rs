@@ -10,8 +10,9 @@ use jurat_crypto::Digest;
 use jurat_http::{Lane, Problem, Reads};
 use jurat_log::witness::{Cosignatures, MAX_ADD_CHECKPOINT_BYTES};
 
-use super::read;
 use crate::witness::{NodeWitness, WitnessError};
+use jurat_http::headers::BRIEF;
+use jurat_http::headers::TEXT;
 
 /// `POST /add-checkpoint`: cosigns the latest checkpoint of a log.
 pub(crate) async fn add_checkpoint(State(witness): State<NodeWitness>, body: Body) -> Response {
@@ -77,7 +78,7 @@ pub(crate) async fn checkpoint(
     let Ok(origin) = origin.parse::<Digest>() else { return not_cosigned() };
     match reads.run(Lane::Lookup, move || Ok(witness.checkpoint(&origin))).await {
         Ok(Ok(Some(record))) => {
-            let headers = [(header::CONTENT_TYPE, read::TEXT), (header::CACHE_CONTROL, read::BRIEF)];
+            let headers = [(header::CONTENT_TYPE, TEXT), (header::CACHE_CONTROL, BRIEF)];
             (headers, record).into_response()
         }
         Ok(Ok(None)) => not_cosigned(),
@@ -87,5 +88,5 @@ pub(crate) async fn checkpoint(
 }
 
 fn plain(status: StatusCode, text: String) -> Response {
-    (status, [(header::CONTENT_TYPE, read::TEXT)], text).into_response()
+    (status, [(header::CONTENT_TYPE, TEXT)], text).into_response()
 }

@@ -10,7 +10,7 @@ use prometheus_client::{
     metrics::{MetricType, gauge::ConstGauge},
 };
 
-use super::metrics::{plain_counters, plain_gauges};
+use jurat_http::metrics::{plain_counters, plain_gauges};
 
 /// The alarm of a node that has paused.
 pub(crate) const DISK_ALARM: &str =

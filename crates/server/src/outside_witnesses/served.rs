@@ -12,6 +12,7 @@ use jurat_pbft::Epoch;
 use jurat_store::{DiskError, LogError, LogReader, StdFs, WitnessDir};
 use tokio::{sync::Notify, time::timeout};
 
+use crate::publisher::ServedCheckpoint;
 use crate::{Config, ConfigError, directory::council_files::policy_for_epoch};
 
 /// Time for which the served checkpoint may stand still behind the log without an alarm.
@@ -73,6 +74,12 @@ impl Witnessed {
             Some(served) => Ok(served.state().checkpoint.clone()),
             None => log.latest_checkpoint(),
         }
+    }
+
+    /// Returns [`latest`](Self::latest) as a function for the publisher.
+    pub(crate) fn for_publisher(&self) -> ServedCheckpoint {
+        let witnessed = self.clone();
+        Box::new(move |log| witnessed.latest(log))
     }
 
     /// Waits while the witnesses are first asked, so that readers don't miss a checkpoint that is about to come.

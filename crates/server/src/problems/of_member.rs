@@ -202,7 +202,11 @@ impl Shared {
         problems.extend(of_mirrors(&self.mirrors, &status.origin));
         problems.extend(self.problems.ignored_history.borrow().clone());
         problems.extend(self.problems.succession.not_carried_over());
-        problems.extend(self.publishing.as_ref().and_then(|copy| copy.problem_of_withheld(&self.log)));
+        problems.extend(
+            self.publishing
+                .as_ref()
+                .and_then(|copy| copy.problem_of_withheld(&self.log.withheld, &self.log.reader)),
+        );
         problems.extend_from_slice(&self.problems.of_files.problems());
         problems.extend(self.problems.deferred.all());
         problems.extend_from_slice(&self.problems.of_registry.problems());

@@ -15,14 +15,15 @@ use super::{
     commit::{Committed, Committer, Start},
     inspection::{FILES_AT_ONCE, Fault, PAGES, versions_of, with_twin},
     mode::Writers,
-    offline::Offline,
+    offline::{CopyAccessError, Offline},
     place::{Fetched, PublishError, tile_at},
     redaction_list::{LIST, rows_in},
     source::Source,
     upkeep::Upkeep,
 };
+use crate::DataError;
 use crate::{
-    Config, RunError,
+    Config,
     batches::published_path,
     comparison::{Branch, Relation, compare, last_index},
     directory::new_copy::NewCopy,
@@ -57,10 +58,12 @@ pub fn audit_copy(
     log: &LogReader,
     history: &CouncilHistory,
     repair: bool,
-) -> Result<CopyReport, RunError> {
-    let failed = |error: PublishError| RunError::Stopped(error.to_string());
+) -> Result<CopyReport, CopyAccessError> {
+    let failed = |error: PublishError| CopyAccessError::Failed(error.to_string());
     let Some((mut place, offline)) = Offline::of(config)? else { return Ok(CopyReport::default()) };
-    let Some((size, note)) = log.latest_checkpoint()? else { return Ok(CopyReport::default()) };
+    let Some((size, note)) = log.latest_checkpoint().map_err(DataError::from)? else {
+        return Ok(CopyReport::default());
+    };
     let latest = Note::parse(note.as_bytes()).ok().and_then(|note| Checkpoint::parse(note.text()).ok());
     let latest = latest.ok_or(PublishError::Damaged(size)).map_err(failed)?;
     place.make_synchronous();
@@ -69,7 +72,7 @@ pub fn audit_copy(
     // The lists store files, and the node's directory may be another user's.
     let scratch = tempfile::tempdir()?;
     let photos = PhotoLists::new(log.clone(), scratch.path());
-    photos.read_all()?;
+    photos.read_all().map_err(DataError::from)?;
     let source = || Source::new(config, log.clone(), Cosigners::Council(cosigners.clone()), photos.clone());
     let mut audit = Audit { place, offline, note, latest };
     let mut report = audit.check(source(), NewCopy::of(config).is_allowed()).map_err(failed)?;

@@ -9,13 +9,13 @@ use jurat_log::{
 use super::{
     CHECKPOINT, Place,
     conditions::Conditions,
-    offline::Offline,
+    offline::{CopyAccessError, Offline},
     place::PublishError,
     s3::Connection,
     store::{Request, Store as _},
     transport::StoreError,
 };
-use crate::{Config, RunError};
+use crate::Config;
 
 /// Reads the files that a node has published to a bucket.
 pub struct BucketReader {
@@ -40,10 +40,10 @@ pub enum BucketTrial {
 
 impl BucketReader {
     /// Returns `None` unless the node publishes to a bucket.
-    pub fn of(config: &Config) -> Result<Option<Self>, RunError> {
+    pub fn of(config: &Config) -> Result<Option<Self>, CopyAccessError> {
         let Some((Place::Bucket(mut folder, _), offline)) = Offline::of(config)? else { return Ok(None) };
         let connection = folder.connect(&offline.progress, offline.tasks(), &offline.stop);
-        let connection = connection.map_err(|error| RunError::Stopped(error.to_string()))?;
+        let connection = connection.map_err(|error| CopyAccessError::Failed(error.to_string()))?;
         Ok(Some(Self { connection, _offline: offline }))
     }
 

@@ -10,7 +10,10 @@ use super::{
     place::{PublishError, Writer},
     source::Source,
 };
-use crate::batches::{PUBLISHED_BATCHES, StoredBatch, published_path, read_run};
+use crate::{
+    batches::{PUBLISHED_BATCHES, published_path, read_run},
+    stored_batch::StoredBatch,
+};
 
 /// File with the number of full files. The checkpoint doesn't tell, since its publisher may have stored no decisions.
 const STORED: &str = "decisions/stored";

@@ -20,8 +20,9 @@ use super::{
     tip::{Void, file_of},
 };
 use crate::{
-    batches::{PUBLISHED_BATCHES, StoredBatch, published_path, read_run},
+    batches::{PUBLISHED_BATCHES, published_path, read_run},
     redactions::Withheld,
+    stored_batch::StoredBatch,
 };
 
 /// The files that belong to no part of the log.

@@ -7,7 +7,21 @@ use tokio::{
 };
 
 use super::{Place, Progress};
-use crate::{Config, RunError};
+use crate::{Config, ConfigError, DataError};
+
+/// The reason why a command can't work on a node's copy.
+#[derive(Debug, thiserror::Error)]
+pub enum CopyAccessError {
+    /// The node's settings or its log can't be used.
+    #[error(transparent)]
+    Data(#[from] DataError),
+    /// A thread can't be started.
+    #[error("can't start a thread: {0}")]
+    Thread(#[from] std::io::Error),
+    /// The copy can't be read or written, for this reason.
+    #[error("{0}")]
+    Failed(String),
+}
 
 /// The runtime, the counters and the stop signal that a node would give its publisher.
 pub(super) struct Offline {
@@ -20,9 +34,10 @@ pub(super) struct Offline {
 
 impl Offline {
     /// Returns `None` if the node doesn't publish.
-    pub(super) fn of(config: &Config) -> Result<Option<(Place, Self)>, RunError> {
-        let outgoing = Outgoing::new(&config.outgoing.of_client(), config.mirror.timeout())?;
-        let Some(place) = Place::of(config, &outgoing)? else { return Ok(None) };
+    pub(super) fn of(config: &Config) -> Result<Option<(Place, Self)>, CopyAccessError> {
+        let outgoing = Outgoing::new(&config.outgoing.of_client(), config.mirror.timeout());
+        let place = outgoing.map_err(ConfigError::from).and_then(|it| Ok(Place::of(config, &it)?));
+        let Some(place) = place.map_err(DataError::from)? else { return Ok(None) };
         // A handle can't drive the sockets of a runtime without workers.
         let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
         let (running, stop) = watch::channel(false);

@@ -23,6 +23,7 @@ use super::{
     transport::{Endpoint, StoreError},
 };
 use crate::Config;
+use crate::ConfigError;
 
 /// Maximum size of a file that is read back, in bytes: that of a bundle.
 pub(super) const MAX_FILE_BYTES: usize = TILE_WIDTH * (2 + MAX_ENTRY_BYTES);
@@ -215,6 +216,12 @@ pub(crate) enum PlaceError {
     Region,
     #[error(transparent)]
     Keys(#[from] KeysError),
+}
+
+impl From<PlaceError> for ConfigError {
+    fn from(error: PlaceError) -> Self {
+        Self::Outgoing(error.to_string())
+    }
 }
 
 /// Resolves the links and dots in a path, as they would be once its missing directories are made.

@@ -11,8 +11,9 @@ use jurat_api::{Trouble, Urgency, status_json::PublishingStatus};
 use jurat_client::time::rfc3339;
 use jurat_engine::{DiskSpace, unix_millis};
 use jurat_log::{LeafIndex, TreeSize};
+use jurat_store::LogReader;
 
-use crate::{http::LogView, redactions::Withheld};
+use crate::redactions::{Withheld, WithheldFile};
 
 /// The check of the problem that a node lists while its published copy may have an entry that it withholds.
 pub const WITHHOLDING_CHECK: &str = "withholding";
@@ -108,8 +109,8 @@ impl Progress {
     }
 
     /// Returns a problem until the copy is known to lack all entries that the node withholds.
-    pub(crate) fn problem_of_withheld(&self, log: &LogView) -> Option<Trouble> {
-        let (withheld, size) = (log.withheld.current().ok()?, log.reader.head().size);
+    pub(crate) fn problem_of_withheld(&self, list: &WithheldFile, log: &LogReader) -> Option<Trouble> {
+        let (withheld, size) = (list.current().ok()?, log.head().size);
         let notes = self.notes();
         let is_pending =
             |index: &&LeafIndex| size.contains(**index) && !notes.removed.contains(&index.value());

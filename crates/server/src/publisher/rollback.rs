@@ -3,13 +3,9 @@
 //! An idle node renews its cosignature every five minutes, and journals each date before it publishes it. A later date
 //! in the copy therefore comes from a run that this disk has forgotten. Unlike a counter, it reveals nothing about mail.
 
-use std::sync::Arc;
-
 use jurat_crypto::Vkey;
 use jurat_log::Note;
 use tracing::warn;
-
-use crate::bulletins::Bulletins;
 
 /// The check of a node's disk against the checkpoint that its copy had at the start.
 pub(crate) struct RollbackCheck {
@@ -17,7 +13,8 @@ pub(crate) struct RollbackCheck {
     pub(crate) key: Vkey,
     /// The last date on the node's disk at the start, in seconds since the Unix epoch.
     pub(crate) journaled: u64,
-    pub(crate) bulletins: Arc<Bulletins>,
+    /// Tells the node's mail of the gap.
+    pub(crate) report: Box<dyn Fn() + Send>,
 }
 
 impl RollbackCheck {
@@ -28,7 +25,7 @@ impl RollbackCheck {
         if signatures.iter().filter_map(|signature| signature.time).any(|date| date.value() > self.journaled)
         {
             warn!("this node's disk was rolled back: the log is complete, but mail may be missing");
-            self.bulletins.report_rollback();
+            (self.report)();
         }
     }
 }

@@ -19,10 +19,8 @@ use super::{
     store::{Request, Store},
     transport::{Endpoint, StoreError, Transport},
 };
-use crate::{
-    config::PublishConfig,
-    http::{BRIEF, FOR_EVER, HTML, JSON, OCTETS, TEXT},
-};
+use crate::config::PublishConfig;
+use jurat_http::headers::{BRIEF, FOR_EVER, HTML, JSON, OCTETS, TEXT};
 
 /// Maximum number of concurrent requests.
 const AT_ONCE: usize = 16;

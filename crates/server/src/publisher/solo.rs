@@ -297,7 +297,7 @@ impl Publisher {
         }
         match self.source.unreplicated.checkpoints.last_key_value() {
             Some((size, note)) => Ok(Some((*size, note.clone()))),
-            None => self.witnessed.latest(&self.source.log),
+            None => (self.served)(&self.source.log),
         }
     }
 

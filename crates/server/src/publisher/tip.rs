@@ -14,7 +14,10 @@ use super::{
     redaction_list::LIST,
     source::Source,
 };
-use crate::batches::{PUBLISHED_BATCHES, StoredBatch, VOID, published_path, read_run};
+use crate::{
+    batches::{PUBLISHED_BATCHES, VOID, published_path, read_run},
+    stored_batch::StoredBatch,
+};
 
 /// The end of a copy that has nothing but this node's batches.
 pub(super) struct Tip {

@@ -77,7 +77,7 @@ impl CopiedBranch<'_> {
             named.iter().chain(&shown).partition(|known| self.log.has(known) && self.contradicts(own, known));
         let in_copy = copied.iter().map(|known| known.size()).max();
 
-        let served = own.latest_checkpoint().map_err(crate::RunError::from)?.map(|(size, _)| size);
+        let served = own.latest_checkpoint().map_err(crate::DataError::from)?.map(|(size, _)| size);
         let owns =
             others.iter().filter(|known| own.root_at(known.size()).is_ok_and(|root| root == *known.root()));
         let is_own_alone =

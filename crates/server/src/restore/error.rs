@@ -6,7 +6,7 @@ use jurat_api::counts;
 use jurat_log::{ReadError, TreeSize};
 use jurat_member::Absence;
 
-use crate::RunError;
+use crate::DataError;
 
 /// The reason why a source can't supply a file.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -37,7 +37,7 @@ pub enum RestoreError {
     Source(#[from] ReadFailure),
     /// The node's own data can't be examined.
     #[error(transparent)]
-    Data(#[from] RunError),
+    Data(#[from] DataError),
     /// The plan's temporary file can't be written.
     #[error("can't write {}: {error}", folder.display())]
     Spool {

@@ -7,8 +7,9 @@ use jurat_crypto::{NetworkId, Vkey};
 use jurat_store::{DataDir, Journal, LogError, LogStore, StdFs};
 
 use super::{Published, Remains, RestoreError, RestoreLoss, Warn};
+use crate::check_recovery_finished;
 use crate::{
-    Config, RunError,
+    Config, DataError,
     salvage::{KeptData, Salvage},
 };
 
@@ -31,7 +32,7 @@ pub struct RebuiltIndex {
 
 impl<'a> LostIndex<'a> {
     /// Returns `None` if a node's index is sound. Fails if more is lost, since the operator then has to decide.
-    pub fn of(config: &'a Config) -> Result<Option<Self>, RunError> {
+    pub fn of(config: &'a Config) -> Result<Option<Self>, DataError> {
         let Some(owner) = DataDir::owner(&StdFs, &config.data) else { return Ok(None) };
         let network = config.read_genesis()?.network();
         let dir = DataDir::open_for(Arc::new(StdFs), &config.data, network, &owner)?;
@@ -39,7 +40,7 @@ impl<'a> LostIndex<'a> {
         if !is_missing && matches!(LogStore::check_index(&config.data), Ok(()) | Err(LogError::Disk(_))) {
             return Ok(None);
         }
-        Salvage::check_finished(config)?;
+        check_recovery_finished(config)?;
         Journal::check_begun(&dir).and_then(|()| Journal::read(&dir))?;
         Ok(Some(Self { config, network, owner }))
     }
@@ -66,7 +67,7 @@ impl<'a> LostIndex<'a> {
     }
 
     /// Lets a council's member copy the log again at its next start. Returns the folder with the old log.
-    pub fn rejoin(self) -> Result<Option<PathBuf>, RunError> {
+    pub fn rejoin(self) -> Result<Option<PathBuf>, DataError> {
         let salvage = Salvage::begin(self.config, self.network, &self.owner)?;
         salvage.rejoin(KeptData::Nothing, Vec::new(), &[])?;
         salvage.finish()

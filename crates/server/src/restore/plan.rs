@@ -14,7 +14,7 @@ use jurat_log::Checkpoint;
 
 use super::{Files, Remains, RestoreError, Warn, files::decided_checkpoint, merged::Merged};
 use crate::{
-    Config, RunError,
+    Config, DataError,
     batches::survivors,
     comparison::{Branch, Date, Relation, compare},
     redactions::Withheld,
@@ -245,7 +245,7 @@ impl Remains {
         plan: &Plan,
         salvage: &Salvage,
         history: &CouncilHistory,
-    ) -> Result<(), RunError> {
+    ) -> Result<(), DataError> {
         if self.abandons_own_log.get() {
             salvage.abandon_log()?;
         } else if let Some(moved) = salvage.discard_unusable_log()? {

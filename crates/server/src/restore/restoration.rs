@@ -13,7 +13,7 @@ use super::{
     merged::Merged,
 };
 use crate::{
-    Config, NodeFiles, RunError,
+    Config, DataError, NodeFiles,
     directory::{last_backup::LastBackup, last_stop::LastStop, new_copy::NewCopy, restored::Restored},
     redactions::Withheld,
     salvage::Salvage,
@@ -23,7 +23,7 @@ const LATER_ENTRIES: &str = "; the copy has later entries without a decision, wh
     receipt, name the latest with --reach";
 
 /// Opens the log in a node's own data, if that can be continued.
-pub type OwnLog<'a> = &'a dyn Fn() -> Result<Option<LogReader>, RunError>;
+pub type OwnLog<'a> = &'a dyn Fn() -> Result<Option<LogReader>, DataError>;
 
 /// The node that is restored.
 pub struct SoloNode<'a> {

@@ -15,7 +15,7 @@ use jurat_store::{Batch, LogEntry, LogStore};
 use jurat_trust::{OrderedTime, Registry};
 
 use super::{Salvage, VerifiedBatches, open_log};
-use crate::{RunError, batches::StoredBatch, replay::fold};
+use crate::{DataError, replay::fold, stored_batch::StoredBatch};
 
 /// Number of entries in a batch whose true end is unknown.
 const BATCH_ENTRIES: u64 = 2048;
@@ -59,7 +59,7 @@ impl Bounds {
     }
 
     /// Finds the batches that have their time in the log.
-    fn of_entries(copy: &dyn LogCopy, from: u64) -> Result<Self, RunError> {
+    fn of_entries(copy: &dyn LogCopy, from: u64) -> Result<Self, DataError> {
         let mut bounds = Self::default();
         let mut last = None;
         for (index, entry) in (from..).zip(entries_from(copy, from)) {
@@ -96,7 +96,7 @@ impl Salvage {
         copy: &dyn LogCopy,
         notes: &[Note],
         batches: &VerifiedBatches,
-    ) -> Result<(), RunError> {
+    ) -> Result<(), DataError> {
         let (mut store, state) = open_log(&self.dir)?;
         store.obey_erasures()?;
         store.limit_unflushed(usize::MAX);
@@ -159,11 +159,11 @@ impl Salvage {
 }
 
 /// The entries of a copy that are still to be appended.
-type Entries<'a> = dyn Iterator<Item = Result<Vec<u8>, RunError>> + 'a;
+type Entries<'a> = dyn Iterator<Item = Result<Vec<u8>, DataError>> + 'a;
 
 impl Import<'_> {
     /// Appends a batch exactly as it was executed.
-    fn append_stored(&mut self, entries: &mut Entries<'_>, batch: &StoredBatch) -> Result<(), RunError> {
+    fn append_stored(&mut self, entries: &mut Entries<'_>, batch: &StoredBatch) -> Result<(), DataError> {
         self.flush_if_due()?;
 
         let own = (self.size..batch.end).zip(entries).map(|(_, entry)| entry);
@@ -177,7 +177,7 @@ impl Import<'_> {
     }
 
     /// Appends batches without decisions, up to the last of some bounds.
-    fn append_guessed(&mut self, entries: &mut Entries<'_>, bounds: Bounds) -> Result<(), RunError> {
+    fn append_guessed(&mut self, entries: &mut Entries<'_>, bounds: Bounds) -> Result<(), DataError> {
         for (last, (size, time)) in bounds.0 {
             while self.sequence < last {
                 self.flush_if_due()?;
@@ -191,7 +191,7 @@ impl Import<'_> {
         Ok(())
     }
 
-    fn append(&mut self, entries: Vec<Vec<u8>>, time: UnixMillis, record: Vec<u8>) -> Result<(), RunError> {
+    fn append(&mut self, entries: Vec<Vec<u8>>, time: UnixMillis, record: Vec<u8>) -> Result<(), DataError> {
         self.sequence += 1;
         for entry in entries.iter().filter(|entry| registry_input(entry).is_some()) {
             fold(&mut self.registry, self.history, &mut Sequence(self.sequence), entry)
@@ -208,7 +208,7 @@ impl Import<'_> {
     }
 
     /// Compares the result with the copy's checkpoint, and stores it.
-    fn conclude(mut self, last: &Checkpoint, certified: BTreeMap<TreeSize, String>) -> Result<(), RunError> {
+    fn conclude(mut self, last: &Checkpoint, certified: BTreeMap<TreeSize, String>) -> Result<(), DataError> {
         let reader = self.store.reader();
         if reader.head().root != *last.root() || self.stamp() != stamp_of(last)? {
             return Err(refused("its entries don't lead to the root and the registry in its checkpoint"));
@@ -229,12 +229,12 @@ impl Import<'_> {
         }
     }
 
-    fn flush_if_due(&mut self) -> Result<(), RunError> {
+    fn flush_if_due(&mut self) -> Result<(), DataError> {
         let is_due = self.sequence % FLUSH_SEQUENCES == FLUSH_SEQUENCES - 1;
         if is_due || self.store.reader().unflushed_bytes() >= FLUSH_BYTES { self.flush() } else { Ok(()) }
     }
 
-    fn flush(&mut self) -> Result<(), RunError> {
+    fn flush(&mut self) -> Result<(), DataError> {
         let position = Position::rebuilt(self.history, self.stamp());
         let stored = StateToStore::new(&position, &self.registry, 0, None);
         if let Some(plan) = self.store.plan_flush(stored.state, stored.snapshot.map(Into::into))? {
@@ -244,7 +244,7 @@ impl Import<'_> {
     }
 }
 
-fn entries_from(copy: &dyn LogCopy, first: u64) -> impl Iterator<Item = Result<Vec<u8>, RunError>> {
+fn entries_from(copy: &dyn LogCopy, first: u64) -> impl Iterator<Item = Result<Vec<u8>, DataError>> {
     let width = TILE_WIDTH as u64;
     (first / width..copy.checkpoint().size().value().div_ceil(width)).flat_map(move |bundle| {
         match copy.entries(bundle) {
@@ -264,12 +264,12 @@ fn registry_input(entry: &[u8]) -> Option<Entry> {
         .then_some(decoded)
 }
 
-fn stamp_of(checkpoint: &Checkpoint) -> Result<BatchStamp, RunError> {
+fn stamp_of(checkpoint: &Checkpoint) -> Result<BatchStamp, DataError> {
     BatchStamp::of(checkpoint)
         .map_err(refused)?
         .ok_or_else(|| refused("a checkpoint lacks the time of its batch"))
 }
 
-fn refused(reason: impl Display) -> RunError {
-    RunError::Stopped(format!("a copy of the log can't be used: {reason}"))
+fn refused(reason: impl Display) -> DataError {
+    DataError::Refused(format!("a copy of the log can't be used: {reason}"))
 }

@@ -19,7 +19,7 @@ use jurat_log::{
 use jurat_pbft::{Batch, CommitProof};
 
 use super::{LogCopy, LogEnd};
-use crate::batches::{StoredBatch, survivors};
+use crate::{batches::survivors, stored_batch::StoredBatch};
 
 /// Maximum number of refused batches that are named. The losses count the entries of all.
 const MAX_REFUSALS: usize = 8;

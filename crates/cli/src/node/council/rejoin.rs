@@ -304,7 +304,7 @@ fn prepare(
     remains: &mut Remains,
     plan: Option<&Plan>,
     output: Output,
-) -> Result<Prepared, jurat_server::RunError> {
+) -> Result<Prepared, jurat_server::DataError> {
     let disaster = !lost.is_empty();
     let stand_ins =
         lost.iter().take(stand_ins_needed(history, lost.len())).map(ToString::to_string).collect();

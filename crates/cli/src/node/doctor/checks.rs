@@ -17,7 +17,7 @@ use jurat_council::CouncilHistory;
 use jurat_engine::DiskSpace;
 use jurat_log::{BatchStamp, Checkpoint, MAX_NOTE_BYTES, Note};
 use jurat_member::Limits;
-use jurat_server::{Config, Loss, RunError, Succession, addresses_of_members, losses, problem_of_disk};
+use jurat_server::{Config, DataError, Loss, Succession, addresses_of_members, losses, problem_of_disk};
 use jurat_store::DataDirError;
 use jurat_text::{Command, names};
 
@@ -185,7 +185,7 @@ fn data(
                 history = files.council.or_else(|| CouncilHistory::new(files.genesis).ok()).map(Arc::new);
                 Finding::ok("data", format!("there is none yet; {IF_IT_HAS_RUN}"))
             }
-            Err(RunError::DataDir(DataDirError::InUse { .. })) => Finding::warning(
+            Err(DataError::DataDir(DataDirError::InUse { .. })) => Finding::warning(
                 "data",
                 "a process uses it and does not answer",
                 "it may be about to start; its log says more",

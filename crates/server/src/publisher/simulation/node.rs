@@ -32,7 +32,6 @@ use super::{
 use crate::{
     Config,
     directory::{layout::RELEASED, new_copy::NewCopy},
-    outside_witnesses::Witnessed,
     photos::PhotoLists,
     publisher::{
         Place, Progress, Publisher, bucket::Bucket, commit::Committed, directory::Directory,
@@ -312,8 +311,15 @@ impl Node {
         let stored =
             self.batches[..self.released].last().map_or(TreeSize::EMPTY, |last| last.checkpoint.size());
         let replication = Arc::new(Replication::without_driver(mode, stored));
-        let mut publisher = Publisher::new(place, &self.config, log, cosigners, Witnessed::default(), photos)
-            .replicating(Some(replication.clone()), Some(true), None);
+        let mut publisher = Publisher::new(
+            place,
+            &self.config,
+            log,
+            cosigners,
+            Box::new(LogReader::latest_checkpoint),
+            photos,
+        )
+        .replicating(Some(replication.clone()), Some(true), None);
 
         let progress = publisher.progress();
         if let Place::Bucket(_, bucket) = &mut publisher.place {

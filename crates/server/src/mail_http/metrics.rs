@@ -13,10 +13,11 @@ use prometheus_client::{
     registry::Registry,
 };
 
-use super::metrics::{labelled, plain_counters, plain_gauges};
 use crate::bulletins::Bulletins;
+use jurat_http::metrics::{labelled, plain_counters, plain_gauges};
 
-pub(super) struct BulletinMetrics(pub(super) Arc<Bulletins>);
+/// The public metrics of bulletins.
+pub(crate) struct BulletinMetrics(pub(crate) Arc<Bulletins>);
 
 impl fmt::Debug for BulletinMetrics {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -13,7 +13,7 @@ use jurat_store::{DataDirError, DiskError};
 use jurat_trust::MILLIS_PER_DAY;
 
 use crate::{
-    RunError,
+    DataError,
     directory::{
         layout::RESTORE_DATE,
         replacement::{Kind, replace},
@@ -33,7 +33,7 @@ impl RestoreDate {
     }
 
     /// Notes the date of a new record. One that is ahead of the clock has the log's earlier time, and changes nothing.
-    pub(super) fn write(&self, date: u64) -> Result<(), RunError> {
+    pub(crate) fn write(&self, date: u64) -> Result<(), DataError> {
         if !is_ahead(date) {
             replace(&self.0, format!("{}\n", rfc3339(date)).as_bytes(), Kind::Ordinary)
                 .map_err(|error| DataDirError::from(DiskError::new("write", &self.0, error)))?;
@@ -42,10 +42,10 @@ impl RestoreDate {
     }
 
     /// Refuses data whose unpublished record of a restore is dated too far ahead.
-    pub(crate) fn check(&self) -> Result<(), RunError> {
+    pub(crate) fn check(&self) -> Result<(), DataError> {
         let date = fs::read_to_string(&self.0).ok().and_then(|text| parse_rfc3339(text.trim()));
         let Some(date) = date.filter(|date| is_ahead(*date)) else { return Ok(()) };
-        Err(RunError::Stopped(format!(
+        Err(DataError::Refused(format!(
             "the restore is dated {}, but the clock says {}, and a log's time never goes back. Nothing was published. \
              Correct the clock, or if it is right, move the data aside and restore again: docs/recovery.md, \
              \"A wrong clock\"",

@@ -15,8 +15,9 @@ use jurat_http::{Lane, Problem, Reads};
 use jurat_mail::{FileId, NotPaid};
 use serde::Deserialize;
 
-use super::{read::OCTETS, state::Shared};
+use super::MailRoutes;
 use crate::bulletins::files::FileError;
+use jurat_http::headers::OCTETS;
 
 /// Maximum number of chunks in an answer, which stays in memory for as long as its client takes.
 const MAX_CHUNKS_SERVED: u32 = 8;
@@ -31,48 +32,47 @@ struct Range {
 
 /// `GET /api/v1/uploads/{address}/{file}`: the price of a file, or the progress of its upload.
 pub(crate) async fn terms(
-    State(shared): State<Arc<Shared>>,
+    State(node): State<Arc<MailRoutes>>,
     reads: Reads,
     uri: Uri,
 ) -> Result<Json<UploadTermsJson>, Problem> {
     let to = address_in(&uri)?;
     let id = file_in(&uri)?;
-    reads.run(Lane::Mail, move || Ok(shared.bulletins.upload_terms(&to, &id)?)).await.map(Json)
+    reads.run(Lane::Mail, move || Ok(node.bulletins.upload_terms(&to, &id)?)).await.map(Json)
 }
 
 /// `POST /api/v1/uploads/{address}/{file}`: pays for a file.
 pub(crate) async fn pay(
-    State(shared): State<Arc<Shared>>,
+    State(node): State<Arc<MailRoutes>>,
     reads: Reads,
     request: Request<Body>,
 ) -> Result<Json<ProgressJson>, Problem> {
     let (parts, body) = request.into_parts();
     let to = address_in(&parts.uri)?;
     let id = file_in(&parts.uri)?;
-    let (payment, _room) = shared.council.bodies().read(&parts, body).await?;
+    let (payment, _room) = node.council.bodies().read(&parts, body).await?;
     let have =
-        reads.run(Lane::Delivery, move || Ok(shared.bulletins.take_payment(&to, &id, &payment)?)).await?;
+        reads.run(Lane::Delivery, move || Ok(node.bulletins.take_payment(&to, &id, &payment)?)).await?;
     Ok(Json(ProgressJson { have }))
 }
 
 /// `POST /api/v1/files/{file}?from=`: adds chunks to a file that is paid for.
 pub(crate) async fn append(
-    State(shared): State<Arc<Shared>>,
+    State(node): State<Arc<MailRoutes>>,
     reads: Reads,
     request: Request<Body>,
 ) -> Result<Json<ProgressJson>, Problem> {
     let (parts, body) = request.into_parts();
     let id = file_in(&parts.uri)?;
     let from = range_in(&parts.uri)?.from;
-    let (chunks, _room) = shared.council.bodies().read(&parts, body).await?;
-    let have =
-        reads.run(Lane::Delivery, move || Ok(shared.bulletins.take_chunks(&id, from, &chunks)?)).await?;
+    let (chunks, _room) = node.council.bodies().read(&parts, body).await?;
+    let have = reads.run(Lane::Delivery, move || Ok(node.bulletins.take_chunks(&id, from, &chunks)?)).await?;
     Ok(Json(ProgressJson { have }))
 }
 
 /// `GET /api/v1/files/{file}?from=&count=`: chunks of a file.
 pub(crate) async fn chunks(
-    State(shared): State<Arc<Shared>>,
+    State(node): State<Arc<MailRoutes>>,
     reads: Reads,
     uri: Uri,
 ) -> Result<Response, Problem> {
@@ -81,7 +81,7 @@ pub(crate) async fn chunks(
     let count = count.unwrap_or(1).min(MAX_CHUNKS_SERVED);
     let chunks = reads
         .run(Lane::Mail, move || {
-            Ok(shared
+            Ok(node
                 .bulletins
                 .files
                 .read(&id, from, count)

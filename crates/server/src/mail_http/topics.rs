@@ -16,7 +16,7 @@ use jurat_member::trust_of_node;
 use jurat_trust::FederationId;
 use serde::{Deserialize, Serialize};
 
-use super::state::Shared;
+use super::MailRoutes;
 
 /// Maximum number of topics or bulletins in one answer.
 const MAX_LIMIT: usize = 1_000;
@@ -27,9 +27,9 @@ const ANSWER_BYTES: usize = 1 << 20;
 type Fields = Result<Query<Vec<(String, String)>>, QueryRejection>;
 
 /// `GET /api/v1/topics?after=&limit=`: the topics that have bulletins.
-pub(crate) async fn list(State(shared): State<Arc<Shared>>, reads: Reads, query: Fields) -> Response {
+pub(crate) async fn list(State(node): State<Arc<MailRoutes>>, reads: Reads, query: Fields) -> Response {
     let asked = fields(query).and_then(|fields| ListQuery::parse(&fields));
-    answer(&reads, &shared, asked, |asked, board, _| {
+    answer(&reads, &node, asked, |asked, board, _| {
         let mut topics: Vec<TopicJson> = board
             .list(asked.after, asked.limit + 1)
             .map(|(topic, bulletins)| TopicJson { topic: topic.0.to_string(), bulletins })
@@ -45,14 +45,14 @@ pub(crate) async fn list(State(shared): State<Arc<Shared>>, reads: Reads, query:
 /// `GET /api/v1/topics/{topic}?equals=&starts_with=&ends_with=&content_id=&order=&after=&limit=`: the matching
 /// bulletins of a topic.
 pub(crate) async fn bulletins(
-    State(shared): State<Arc<Shared>>,
+    State(node): State<Arc<MailRoutes>>,
     reads: Reads,
     Path(topic): Path<String>,
     query: Fields,
 ) -> Response {
     let asked =
         topic_of(&topic).and_then(|topic| fields(query).and_then(|fields| TopicQuery::parse(topic, &fields)));
-    answer(&reads, &shared, asked, |asked, board, rules| asked.answer(board, rules)).await
+    answer(&reads, &node, asked, |asked, board, rules| asked.answer(board, rules)).await
 }
 
 /// `?sender=`: the sender for whom to calculate the price.
@@ -65,7 +65,7 @@ pub(crate) struct PriceQuery {
 
 /// `GET /api/v1/topics/{topic}/price?sender=`: the current price of a bulletin on a topic.
 pub(crate) async fn price(
-    State(shared): State<Arc<Shared>>,
+    State(node): State<Arc<MailRoutes>>,
     reads: Reads,
     Path(topic): Path<String>,
     query: Result<Query<PriceQuery>, QueryRejection>,
@@ -73,11 +73,10 @@ pub(crate) async fn price(
     let sender = query.map(|Query(query)| query.sender);
     let sender = sender.map_err(|error| wrong("sender", &error.body_text()));
     let asked = topic_of(&topic).and_then(|topic| sender.map(|sender| (topic, sender)));
-    let node = shared.clone();
-    answer(&reads, &shared, asked, move |(topic, sender), board, rules| {
-        let trust = |sender| {
-            trust_of_node(&node.member.registry.read().registry, node.member.peers.own_key(), sender)
-        };
+    let own = node.clone();
+    answer(&reads, &node, asked, move |(topic, sender), board, rules| {
+        let trust =
+            |sender| trust_of_node(&own.member.registry.read().registry, own.member.peers.own_key(), sender);
         let trust = sender.as_ref().map(trust);
         let work = WorkRules { bulletins: board.least(), ..rules.work };
         let rules = Rules { work, ..*rules };
@@ -88,7 +87,7 @@ pub(crate) async fn price(
 
 async fn answer<Q: Send + 'static, A: Serialize + Send + 'static>(
     reads: &Reads,
-    shared: &Arc<Shared>,
+    node: &Arc<MailRoutes>,
     asked: Result<Q, Problem>,
     look: impl FnOnce(Q, &Board, &Rules) -> A + Send + 'static,
 ) -> Response {
@@ -96,7 +95,7 @@ async fn answer<Q: Send + 'static, A: Serialize + Send + 'static>(
         Ok(asked) => asked,
         Err(problem) => return problem.into_response(),
     };
-    let bulletins = shared.bulletins.clone();
+    let bulletins = node.bulletins.clone();
     let read = move || {
         let answer = look(asked, bulletins.read().board(), &bulletins.rules);
         Ok(Json(answer).into_response())

@@ -21,7 +21,7 @@ use jurat_http::{ClientAddress, Problem};
 use jurat_mail::PersistedPosting;
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval_at};
 
-use super::{state::Shared, topics::topic_of};
+use super::{MailRoutes, topics::topic_of};
 use crate::bulletins::{Bulletins, LastSeen, MAX_STREAMS, MAX_STREAMS_OF_ONE, StreamItem, StreamQueue};
 
 /// Maximum number of topics of a stream.
@@ -38,7 +38,7 @@ pub(crate) const STREAM_HEADERS: [(&str, &str); 3] =
 
 /// `GET /api/v1/events?topic=&topic=`: a stream of new bulletins on these topics.
 pub(crate) async fn events(
-    State(shared): State<Arc<Shared>>,
+    State(node): State<Arc<MailRoutes>>,
     Extension(ClientAddress(reader)): Extension<ClientAddress>,
     headers: HeaderMap,
     query: Result<Query<Vec<(String, String)>>, QueryRejection>,
@@ -48,7 +48,7 @@ pub(crate) async fn events(
         Err(problem) => return problem.into_response(),
     };
     let last = headers.get(LAST_EVENT_ID).and_then(|id| last_seen(id.to_str().ok()?));
-    let Some(queue) = shared.bulletins.subscribe(topics, reader, last).await else {
+    let Some(queue) = node.bulletins.subscribe(topics, reader, last).await else {
         let detail =
             format!("{MAX_STREAMS} streams are open already, or {MAX_STREAMS_OF_ONE} from this address");
         let problem = Problem::new(StatusCode::SERVICE_UNAVAILABLE, "too many streams", detail);
@@ -56,7 +56,7 @@ pub(crate) async fn events(
     };
     let mut quiet = interval_at(Instant::now() + QUIET, QUIET);
     quiet.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let stream = Stream { queue, bulletins: shared.bulletins.clone(), quiet, greeted: false };
+    let stream = Stream { queue, bulletins: node.bulletins.clone(), quiet, greeted: false };
     (STREAM_HEADERS, Body::new(stream)).into_response()
 }
 

@@ -30,7 +30,7 @@ const PREKEY_ADVICE: &str = "put it back before the node starts, or remove the d
     publishes a new prekey. Messages and invitations on their way must then be sent again; the log is not affected";
 
 /// Describes the lost keys of a stopped node. Returns `None` if the rows are unreadable or another node's.
-pub(super) fn lost(config: &Config) -> Option<Vec<String>> {
+pub(crate) fn lost_keys(config: &Config) -> Option<Vec<String>> {
     let (genesis, node) = (config.read_genesis().ok()?, DataDir::owner(&StdFs, &config.data)?);
     if node.name().as_str() != config.name.as_str() {
         return None;

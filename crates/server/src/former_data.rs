@@ -7,11 +7,11 @@ use std::path::Path;
 use jurat_api::counts;
 use jurat_store::{DataDir, StdFs};
 
-use super::{last_run::LastRun, last_stop::LastStop};
-use crate::{Config, NodeFiles, RunError, examine, old_data::published_size, salvage::Salvage};
+use crate::directory::{last_run::LastRun, last_stop::LastStop};
+use crate::{Config, DataError, NodeFiles, examine, old_data::published_size, salvage::Salvage};
 
 /// Refuses a solo log whose data is shorter than the records in the node's directory show. Nothing is changed.
-pub fn check_latest_data(dir: &Path, config: &Config, files: &NodeFiles) -> Result<(), RunError> {
+pub fn check_latest_data(dir: &Path, config: &Config, files: &NodeFiles) -> Result<(), DataError> {
     let members =
         files.council.as_ref().map_or(files.genesis.members().len(), |known| known.council().size());
     if members > 1 {
@@ -35,7 +35,7 @@ pub fn check_latest_data(dir: &Path, config: &Config, files: &NodeFiles) -> Resu
 }
 
 /// Refuses data that is shorter than the log of a node that has stopped because its files were gone.
-fn check_loss(config: &Config, files: &NodeFiles) -> Result<(), RunError> {
+fn check_loss(config: &Config, files: &NodeFiles) -> Result<(), DataError> {
     let Some(size) = LastStop::size_before_loss(config) else { return Ok(()) };
     let own = log_size(config, files);
     if own >= size {
@@ -56,7 +56,7 @@ pub fn check_former_data(
     config: &Config,
     files: &NodeFiles,
     restored: u64,
-) -> Result<(), RunError> {
+) -> Result<(), DataError> {
     for data in LastRun::former_data(dir, &config.data) {
         if DataDir::owner(&StdFs, &data).as_ref() != Some(&files.member.link) {
             continue;
@@ -72,8 +72,8 @@ pub fn check_former_data(
     Ok(())
 }
 
-fn refusal(config: &Config, own: u64, evidence: &str, remedy: &str) -> RunError {
-    RunError::Stopped(format!(
+fn refusal(config: &Config, own: u64, evidence: &str, remedy: &str) -> DataError {
+    DataError::Refused(format!(
         "{} has {}, but {evidence}, so a start would fork the log: {remedy}",
         config.data.display(),
         counts::entries(own)

@@ -18,7 +18,7 @@ use jurat_member::{BulletinSender, SenderRefusal, trust_of_node};
 use jurat_trust::FederationId;
 use serde::Deserialize;
 
-use super::state::Shared;
+use super::MailRoutes;
 use crate::bulletins::NotTaken;
 
 /// `?sender=&key=&signature=`: the sender's proof of identity, which may lower the price.
@@ -54,7 +54,7 @@ impl SenderQuery {
 
 /// `POST /api/v1/bulletins`: a posting in the layout of `docs/formats.md`.
 pub(crate) async fn post(
-    State(shared): State<Arc<Shared>>,
+    State(node): State<Arc<MailRoutes>>,
     sender: Result<Query<SenderQuery>, QueryRejection>,
     request: Request<Body>,
 ) -> Response {
@@ -66,7 +66,7 @@ pub(crate) async fn post(
         }
     };
     let taken = match sender {
-        Ok(sender) => take(&shared, sender, request).await,
+        Ok(sender) => take(&node, sender, request).await,
         Err(problem) => Err(problem),
     };
     match taken {
@@ -76,18 +76,18 @@ pub(crate) async fn post(
 }
 
 async fn take(
-    shared: &Arc<Shared>,
+    node: &Arc<MailRoutes>,
     sender: Option<BulletinSender>,
     request: Request<Body>,
 ) -> Result<PostedJson, Problem> {
     let (parts, body) = request.into_parts();
-    let (body, _room) = shared.council.bodies().read(&parts, body).await?;
+    let (body, _room) = node.council.bodies().read(&parts, body).await?;
     let trust = match sender {
-        Some(sender) => trust_in(shared.clone(), sender, body.clone()).await?,
+        Some(sender) => trust_in(node.clone(), sender, body.clone()).await?,
         None => 0,
     };
-    let key = shared.bulletins.post(body.into(), trust).await.map_err(|error| not_taken(&error, refused))?;
-    let life = shared.bulletins.rules.bulletin_life;
+    let key = node.bulletins.post(body.into(), trust).await.map_err(|error| not_taken(&error, refused))?;
+    let life = node.bulletins.rules.bulletin_life;
     Ok(PostedJson {
         topic: key.topic.0.to_string(),
         content_id: key.content.0.to_string(),
@@ -97,11 +97,11 @@ async fn take(
 }
 
 /// Returns this node's trust in the sender. Fails if the proof of identity is invalid.
-async fn trust_in(shared: Arc<Shared>, sender: BulletinSender, posting: Bytes) -> Result<u16, Problem> {
+async fn trust_in(node: Arc<MailRoutes>, sender: BulletinSender, posting: Bytes) -> Result<u16, Problem> {
     let judged = tokio::task::spawn_blocking(move || {
-        let seen = shared.member.registry.for_admission().read();
-        sender.check(&seen.registry, shared.bulletins.rules.network, &posting)?;
-        Ok(trust_of_node(&seen.registry, shared.member.peers.own_key(), &sender.federation))
+        let seen = node.member.registry.for_admission().read();
+        sender.check(&seen.registry, node.bulletins.rules.network, &posting)?;
+        Ok(trust_of_node(&seen.registry, node.member.peers.own_key(), &sender.federation))
     });
     let judged = judged.await.map_err(|error| Problem::internal(&error))?;
     judged.map_err(|refusal: SenderRefusal| {

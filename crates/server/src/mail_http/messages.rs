@@ -17,7 +17,7 @@ use jurat_http::{Lane, Problem, Reads};
 use jurat_mail::{Custody, NotReceived};
 use tokio::time::{sleep, timeout};
 
-use super::{bulletins::not_taken, state::Shared};
+use super::{MailRoutes, bulletins::not_taken};
 
 /// Maximum time for which a source waits until the other members have its message.
 const COPYING: Duration = Duration::from_secs(5);
@@ -26,7 +26,7 @@ const COUNT_EVERY: Duration = Duration::from_millis(100);
 
 /// `GET /api/v1/messages?to=`: the prekey for sealing a message, and the current price.
 pub(crate) async fn terms(
-    State(shared): State<Arc<Shared>>,
+    State(node): State<Arc<MailRoutes>>,
     reads: Reads,
     uri: Uri,
 ) -> Result<Json<MessageTermsJson>, Problem> {
@@ -34,7 +34,7 @@ pub(crate) async fn terms(
         .query()
         .and_then(|query| query.split('&').find_map(|pair| pair.strip_prefix("to="))?.parse().ok());
     let look = move || {
-        let bulletins = &shared.bulletins;
+        let bulletins = &node.bulletins;
         let terms = bulletins.message_terms(to).ok_or_else(|| refused(&NotReceived::Closed))?;
         let max_file = Some(bulletins.files.shelf().max_file());
         Ok(Json(MessageTermsJson {
@@ -47,22 +47,22 @@ pub(crate) async fn terms(
 }
 
 /// `POST /api/v1/messages`: submits a message in the layout of `docs/formats.md`.
-pub(crate) async fn receive(State(shared): State<Arc<Shared>>, request: Request<Body>) -> Response {
-    match take(&shared, request).await {
+pub(crate) async fn receive(State(node): State<Arc<MailRoutes>>, request: Request<Body>) -> Response {
+    match take(&node, request).await {
         Ok(received) => (StatusCode::CREATED, Json(received)).into_response(),
         Err(problem) => problem.into_response(),
     }
 }
 
-async fn take(shared: &Shared, request: Request<Body>) -> Result<ReceivedJson, Problem> {
+async fn take(node: &MailRoutes, request: Request<Body>) -> Result<ReceivedJson, Problem> {
     let (parts, body) = request.into_parts();
-    let (body, room) = shared.council.bodies().read(&parts, body).await?;
-    let guest = Message::receiver_of(&body).filter(|to| to != shared.link_key.verifying_key().as_bytes());
-    let id = shared.bulletins.receive(body.into()).await.map_err(|error| not_taken(&error, refused))?;
+    let (body, room) = node.council.bodies().read(&parts, body).await?;
+    let guest = Message::receiver_of(&body).filter(|to| to != node.link_key.verifying_key().as_bytes());
+    let id = node.bulletins.receive(body.into()).await.map_err(|error| not_taken(&error, refused))?;
     drop(room);
 
     let custody = match guest {
-        Some(guest) => await_copies(shared, guest, id).await,
+        Some(guest) => await_copies(node, guest, id).await,
         None => None,
     };
     Ok(ReceivedJson {
@@ -75,10 +75,10 @@ async fn take(shared: &Shared, request: Request<Body>) -> Result<ReceivedJson, P
 }
 
 /// Waits a little for all linked members to store a message for a guest. Returns the highest count.
-async fn await_copies(shared: &Shared, guest: [u8; 32], id: Digest) -> Option<Custody> {
+async fn await_copies(node: &MailRoutes, guest: [u8; 32], id: Digest) -> Option<Custody> {
     let mut best: Option<Custody> = None;
     let count = async {
-        let look = || shared.bulletins.call(move |exchange, now| exchange.custody(&guest, id, now));
+        let look = || node.bulletins.call(move |exchange, now| exchange.custody(&guest, id, now));
         while let Some(custody) = look().await.flatten() {
             best = best.filter(|best| best.copies > custody.copies).or(Some(custody));
             if custody.copies >= custody.linked {
