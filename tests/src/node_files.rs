@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use jurat_server::{Config, layout::FILES};
+use jurat_config::{Config, layout::FILES};
 
 /// Returns the files in a node's directory and in its data that the table lacks.
 #[must_use]

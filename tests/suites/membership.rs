@@ -9,13 +9,13 @@ mod window;
 use std::{fs, sync::Arc, time::Instant};
 
 use data_encoding::BASE64;
+use jurat_config::{OnDisk, add_council_proofs};
 use jurat_council::{
     CouncilChange, CouncilHistory, HttpUrl, MemberName, MembershipChange, Newcomer, PeerAddress,
 };
 use jurat_crypto::{Digest, KeyName, KeyUse, Seed};
 use jurat_log::{Checkpoint, Note, Policy, Receipt};
 use jurat_pbft::{Epoch, ReplicaId};
-use jurat_server::{OnDisk, add_council_proofs};
 use jurat_store::{DataDir, StdFs};
 use jurat_tests::{
     Answer, Attestor, Council, Federation, Finished, Load, Node, Ports, jurat, path, until, until_true,

@@ -109,7 +109,7 @@ fn hostile_machines() -> Step {
 fn attacks_on_the_copy() -> Vec<Step> {
     let first = RandomState::new().hash_one(()) % 1_000_000_000;
     let line = CommandLine::new(&format!(
-        "cargo test {SAME_FEATURES} --package jurat-server --lib generated_attacks"
+        "cargo test {SAME_FEATURES} --package jurat-backup --lib generated_attacks"
     ));
     vec![Step::new("attacks on a copy", line.env("JURAT_COPY_SEEDS", format!("{first}..{}", first + 2_000)))]
 }

@@ -60,6 +60,7 @@ impl Program {
         let packages = [
             "tests",
             "xtask",
+            "backup",
             "client",
             "engine",
             "gossip-net",

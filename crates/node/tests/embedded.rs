@@ -4,8 +4,9 @@
 
 use std::{fs, path::Path, process::Command};
 
+use jurat_config::Config;
 use jurat_council::RulesVersion;
-use jurat_server::{Config, RunError, run_dir};
+use jurat_server::{RunError, run_dir};
 use tokio::sync::watch;
 
 /// Runs a command that creates the node `name`, and lets the system choose that node's ports.
@@ -59,7 +60,7 @@ async fn a_guest_has_the_mail_that_a_plain_follower_lacks() {
     for (name, flag, has_mail) in [("plain", "", false), ("guest", " --guest", true)] {
         create(home.path(), name, &format!("init {name} --name {name} {follow}{flag}"));
         let dir = home.path().join(name);
-        let socket = jurat_server::owner_socket(&dir.join("data"));
+        let socket = jurat_mail_node::owner_socket(&dir.join("data"));
         let (stop, stopped) = watch::channel(false);
         let ready = |_| {
             assert_eq!(socket.exists(), has_mail, "{name}");

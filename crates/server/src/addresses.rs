@@ -4,7 +4,7 @@ use jurat_council::CouncilHistory;
 use jurat_member::AddressBook;
 use jurat_store::{AddressFile, StdFs};
 
-use crate::Config;
+use jurat_config::Config;
 
 /// Returns the name of each other member in the last epoch with the addresses at which the node dials it: first
 /// the one that the member announced, then the one that was configured or named in its request to join. It reads

@@ -19,7 +19,8 @@ use tokio::{
 use tracing::{info, warn};
 
 use self::{enrolment::Progress, kept::KeptOperations};
-use crate::{Config, directory::enrolment::Enrolment, http::Shared};
+use crate::http::Shared;
+use jurat_config::{Config, Enrolment};
 
 /// Time between two looks at the files and the registry.
 const INTERVAL: Duration = Duration::from_millis(500);

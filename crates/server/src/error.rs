@@ -4,7 +4,9 @@ use jurat_client::outgoing::TlsError;
 use jurat_http::ListenError;
 use jurat_store::{BulletinStoreError, DataDirError, LogError};
 
-use crate::{ConfigError, DataError, bulletins::MailStartError, publisher::PlaceError};
+use jurat_backup::PlaceError;
+use jurat_config::{ConfigError, DataError};
+use jurat_mail_node::MailStartError;
 
 /// An error that kept a node from starting, or stopped it.
 #[derive(Debug, thiserror::Error)]

@@ -34,24 +34,22 @@ pub(crate) use council_nodes::CouncilNodes;
 pub(crate) use rules::Rules;
 
 use super::{
-    Config, Listening, LogShown, MAX_MIRRORS, Outgoing, RunError,
-    config::duration,
-    guest::{Contacts, Guest},
+    Listening, LogShown, MAX_MIRRORS, Outgoing, RunError,
     http::{self, LogView},
     mirror::Mirrors,
-    on_disk::tell_conversion,
     outside_witnesses::{OutsideWitnesses, Witnessed},
-    photos::PhotoLists,
     problems::{self, Alarm, OwnDirectory, Position, problem_of_disk, problems_of_status},
-    publisher::{Place, Progress, Publisher},
     sockets::{local_address, reach_proxy},
     witness::{NodeWitness, WitnessedLog, follower_witness},
 };
-use crate::directory::{data_watch::DataWatch, last_run::LastRun, last_stop};
 use copy::{Copy, keep_copying};
 use jurat_api::status_json::Status;
+use jurat_backup::{Place, Progress, Publisher};
+use jurat_config::{Config, DataWatch, LastRun, duration, last_stop, tell_conversion};
+use jurat_content::PhotoLists;
 use jurat_engine::version;
 use jurat_http::listen;
+use jurat_mail_node::{Contacts, Guest};
 
 /// State shared by a follower's request handlers.
 pub(crate) struct Following {
@@ -90,7 +88,7 @@ pub(crate) async fn run_follower(
     stop: watch::Receiver<bool>,
     ready: impl FnOnce(Listening),
 ) -> Result<(), RunError> {
-    crate::directory::restored::Restored::check(&config)?;
+    jurat_config::Restored::check(&config)?;
     config.check_private()?;
     let outgoing = Outgoing::new(&config.outgoing.of_client(), config.mirror.timeout())?;
     reach_proxy(&config.outgoing).await?;
@@ -158,7 +156,7 @@ pub(crate) async fn run_follower(
             witnessed,
             reader,
             minimum_index: TreeSize::new(config.http.minimum_index).unwrap_or(TreeSize::MAX),
-            withheld: crate::redactions::WithheldFile::of(&config),
+            withheld: jurat_config::WithheldFile::of(&config),
             photos: photos.clone(),
             first_registry: rules
                 .history()
@@ -229,7 +227,7 @@ pub fn check_follower_with_key(config: &Config, seed: &Seed) -> Result<String, R
 }
 
 fn check_files(config: &Config, seed: Option<&Seed>) -> Result<String, RunError> {
-    crate::directory::restored::Restored::check(config)?;
+    jurat_config::Restored::check(config)?;
     config.check_private()?;
     let outgoing = Outgoing::new(&config.outgoing.of_client(), config.mirror.timeout())?;
     Place::of(config, &outgoing)?;

@@ -40,7 +40,8 @@ use axum::{
     routing::{MethodRouter, get, post},
 };
 
-use crate::{mail_http::MailRoutes, mirror::Mirrors, witness::UNDATED_COSIGNATURES};
+use crate::{mirror::Mirrors, witness::UNDATED_COSIGNATURES};
+use jurat_mail_node::MailRoutes;
 
 /// Size of the entries at which a page of records or of a search ends, in bytes. Twenty of the largest fit, which the
 /// explorer shows on a page.

@@ -20,7 +20,8 @@ use jurat_store::LogReader;
 use jurat_trust::RulesVersion;
 use tokio::{sync::watch, time::sleep};
 
-use crate::{Config, RunError, directory::layout};
+use crate::RunError;
+use jurat_config::{Config, layout};
 
 /// Interval at which the file is read while an invitation waits.
 const POLL: Duration = Duration::from_millis(100);

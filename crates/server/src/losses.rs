@@ -4,7 +4,8 @@ use std::{fmt, sync::Arc};
 
 use jurat_store::{BulletinStore, Journal, LogStore, MirrorDir, StdFs};
 
-use crate::{Config, bulletins::lost_keys::lost_keys};
+use jurat_config::Config;
+use jurat_mail_node::lost_keys;
 
 /// The end of the advice about a file of the mail. A start destroys keys and attachments that only the file needed.
 const UNLESS_STARTED: &str = "before the node starts. Once it has started, that is too late: have the node removed from its \

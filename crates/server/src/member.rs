@@ -11,34 +11,25 @@ use jurat_store::{BulletinStore, LogError, LogStore, StdFs, Vfs as _};
 use tokio::sync::watch;
 use tracing::info;
 
-use crate::mail_http::MailRoutes;
 use crate::{
-    Config, Listening, NodeFiles, RunError,
-    bulletins::{Bulletins, OwnerAccess, Standing},
+    Listening, RunError,
     check::tell_losses,
-    config::duration,
-    directory::restore_date::RestoreDate,
-    directory::{
-        council_files,
-        data_watch::DataWatch,
-        last_backup::LastBackup,
-        last_run::{self, LastRun},
-        last_stop::{self, Suspect},
-        run_mark,
-    },
-    examination::examine_if_outdated,
     http::{self, LogView, Shared},
     invitations::{CallOff, Invitations},
     mirror::Mirrors,
-    on_disk::{open_data, recover, tell_conversion},
     outside_witnesses::{OutsideWitnesses, PlainSigner, Witnessed},
-    photos::PhotoLists,
     problems::{Alarm, MemberProblems, OwnDirectory, keep_logging},
-    publisher::{Place, Publisher, RollbackCheck},
     sockets::{local_address, reach_proxy},
     witness::{NodeWitness, WitnessedLog, witness_named},
 };
+use jurat_backup::{Place, Publisher, RollbackCheck, examine_if_outdated};
+use jurat_config::{
+    Config, DataWatch, LastBackup, LastRun, NodeFiles, RestoreDate, Suspect, council_files, duration,
+    last_run, last_stop, open_data, recover, run_mark, tell_conversion,
+};
+use jurat_content::PhotoLists;
 use jurat_http::listen;
+use jurat_mail_node::{Bulletins, MailRoutes, OwnerAccess, Standing};
 
 /// Runs a member until `stop` changes. Calls `ready` once it listens. `record` tells commands where its files are.
 pub async fn run_member(
@@ -49,7 +40,7 @@ pub async fn run_member(
     ready: impl FnOnce(Listening),
 ) -> Result<(), RunError> {
     let clock = Clock::start();
-    crate::directory::restored::Restored::check(&config)?;
+    jurat_config::Restored::check(&config)?;
     last_stop::check(&config)?;
     config.check_private()?;
     let outgoing = Outgoing::new(&config.outgoing.of_client(), config.mirror.timeout())?;
@@ -183,7 +174,7 @@ pub async fn run_member(
             empty_checkpoint: Some(http::empty_checkpoint(genesis.origin(), own.log.name(), &seed)),
             witnessed,
             minimum_index: TreeSize::new(config.http.minimum_index).unwrap_or(TreeSize::MAX),
-            withheld: crate::redactions::WithheldFile::of(&config),
+            withheld: jurat_config::WithheldFile::of(&config),
             photos: photos.clone(),
             first_registry: genesis.registry().ok().map(Arc::new),
         },

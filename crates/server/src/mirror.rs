@@ -36,7 +36,7 @@ pub use state::LogShown;
 pub(crate) use state::MirrorsShown;
 pub(crate) use worker::WorkerError;
 
-use super::config::MirrorConfig;
+use jurat_config::MirrorConfig;
 use worker::{Event, Until, Worker};
 
 /// Interval at which the node checks whether logs were added or removed.

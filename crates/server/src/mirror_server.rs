@@ -11,7 +11,8 @@ use jurat_store::DiskError;
 use tokio::{runtime::Handle, sync::watch};
 use tracing::info;
 
-use super::{LogShown, MirrorConfig, Outgoing, RunError, http, mirror::Mirrors, sockets::local_address};
+use super::{LogShown, Outgoing, RunError, http, mirror::Mirrors, sockets::local_address};
+use jurat_config::MirrorConfig;
 use jurat_http::listen;
 
 /// Mirrors the logs in a directory and serves them, until `stop` changes.

@@ -8,7 +8,7 @@ use jurat_crypto::{Digest, Vkey};
 use jurat_log::{Entry, LeafIndex, SearchTerm, Tombstone, UnixMillis, leaf_hash, validate_attestation};
 use jurat_store::{LogError, LogReader, MAX_FOUND};
 
-use crate::redactions::Withheld;
+use jurat_config::Withheld;
 
 /// Maximum number of attestations in one answer.
 pub const MAX_SEARCH_RESULTS: usize = 1000;

@@ -5,7 +5,8 @@ use std::{net::SocketAddr, time::Duration};
 use jurat_client::outgoing::Dialer;
 use tokio::net::TcpListener;
 
-use crate::{ConfigError, OutgoingSettings, RunError};
+use crate::RunError;
+use jurat_config::{ConfigError, OutgoingSettings};
 
 /// The addresses on which a running node listens.
 #[derive(Debug, Clone, Copy)]

@@ -12,10 +12,9 @@ use jurat_store::{DataDir, StdFs};
 use tokio::sync::watch;
 use tracing::warn;
 
-use crate::{
-    Config, ConfigError, Listening, NodeFiles, RunError, directory::last_run::LastRun,
-    follower::run_follower, former_data::check_latest_data, member::run_member, on_disk::is_unused,
-};
+use crate::{Listening, RunError, follower::run_follower, member::run_member};
+use jurat_backup::check_latest_data;
+use jurat_config::{Config, ConfigError, LastRun, NodeFiles, is_unused};
 
 /// Runs the member, follower or guest in a directory, as `jurat run` does, until `stop` changes. Calls `ready` once
 /// the node listens. `passphrase` decrypts the node's key, if that is encrypted.

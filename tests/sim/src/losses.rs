@@ -3,11 +3,11 @@
 use std::{path::Path, sync::Arc};
 
 use jurat_codec as codec;
+use jurat_config::OnDisk;
 use jurat_crypto::Digest;
 use jurat_log::TreeSize;
 use jurat_member::{Core, Incarnation, Ledger as _, MembershipState, Record};
 use jurat_pbft::ReplicaId;
-use jurat_server::OnDisk;
 use jurat_store::{DataDir, MemFs};
 
 use super::{

@@ -3,13 +3,12 @@
 //! They are in the harness around the nodes; the crates know nothing of them.
 
 use jurat_codec::EntryBytes;
+use jurat_config::OnDisk;
 use jurat_crypto::{Digest, NetworkId};
 use jurat_engine::StoredLedger;
 use jurat_log::{LeafIndex, SubjectRoot, TreeSize, UnixMillis};
-use jurat_member::LedgerError;
-use jurat_member::{Appended, CheckedEntry, Frame, Ledger, Record, Sealed, check_entries};
+use jurat_member::{Appended, CheckedEntry, Frame, Ledger, LedgerError, Record, Sealed, check_entries};
 use jurat_pbft::{BatchDigest, Evidence, Message, Phase, ReplicaId, Sequence, View, Vote, max_faulty};
-use jurat_server::OnDisk;
 use rand::{SeedableRng as _, rngs::StdRng};
 
 use super::{

@@ -6,6 +6,7 @@
 
 use std::{path::Path, sync::Arc, sync::atomic::Ordering};
 
+use jurat_config::{DataError, OnDisk};
 use jurat_council::{CouncilHistory, Genesis};
 use jurat_crypto::{Digest, Seed};
 use jurat_engine::{Job, JournalStats, Receipts, Released, write_jobs};
@@ -13,7 +14,6 @@ use jurat_member::{
     Core, Effects, Event, Frame, Keys, Limits, Neighbour, RecoverError, Start, former_members,
 };
 use jurat_pbft::{BatchTime, Council, Input, Now, ReplicaId, Sequence, View};
-use jurat_server::{DataError, OnDisk};
 use jurat_store::{DataDir, FlushPlan, Journal, MemFs, Operation};
 
 use tokio::sync::watch;

@@ -1,7 +1,8 @@
 //! The files of batches in a solo log's backup and published copy.
 
+use jurat_backup::{published_batches, read_batches};
+use jurat_content::StoredBatch;
 use jurat_crypto::Digest;
-use jurat_server::{published_batches, read_batches};
 
 use super::{Seed, seed};
 
@@ -26,6 +27,7 @@ fn read(file: &[u8]) -> Option<()> {
     let mut written = Vec::new();
     for (batch, sequence) in batches.iter().zip(1_u64..) {
         assert_eq!(batch.sequence, sequence);
+        assert_eq!(StoredBatch::from_line(&batch.to_line()).as_ref(), Some(batch));
         batch.write_line(&mut written).expect("it is written");
     }
     assert_eq!(read_batches(written.as_slice()).collect::<Vec<_>>(), batches);

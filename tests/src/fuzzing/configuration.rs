@@ -2,10 +2,10 @@
 
 use jurat_bulletin::WorkRules;
 use jurat_client::{Proxy, Servers, without_passwords};
+use jurat_config::Config;
 use jurat_council::Genesis;
 use jurat_crypto::WorkFunction;
 use jurat_pbft::quorum;
-use jurat_server::Config;
 
 use super::{Seed, fixtures, seed};
 

@@ -6,8 +6,8 @@ use jurat_gates::GateName;
 use jurat_mail::{
     BulletinExchange, MAX_ANSWER_BYTES, MAX_MESSAGE_BYTES, MAX_SHARED_BYTES, NotDone, NotSent, Outgoing,
 };
+use jurat_mail_node::{GateRequest, OwnerRequest};
 use jurat_pbft::{BatchTime, Now, ReplicaId};
-use jurat_server::{GateRequest, OwnerRequest};
 use rand::{SeedableRng, rngs::StdRng};
 
 use super::{Seed, fixtures, seed};

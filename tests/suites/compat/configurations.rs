@@ -1,6 +1,6 @@
 //! Every key that a release's `node.toml` could have.
 
-use jurat_server::Config;
+use jurat_config::Config;
 
 #[test]
 fn configurations_are_read() {

@@ -8,8 +8,8 @@ use jurat_mail::{
     Arrival, BulletinExchange, INBOX_LIFE, MailChange, MailExchange, MailRow, Outgoing, SentLetter,
     StorageKey,
 };
+use jurat_mail_node::OwnerRequest;
 use jurat_pbft::{BatchTime, Now, ReplicaId};
-use jurat_server::OwnerRequest;
 use rand::{SeedableRng as _, rngs::StdRng};
 
 const SECONDS: UnixSeconds = UnixSeconds(1_700_000_000);

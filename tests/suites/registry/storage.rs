@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use jurat_codec::EntryBytes;
+use jurat_config::OnDisk;
 use jurat_council::{Genesis, Member, MemberName};
 use jurat_crypto::{Seed, SigningKey};
 use jurat_engine::StoredLedger;
 use jurat_log::{Entry, OpaqueOperation, Origin};
 use jurat_member::{Core, Event, Keys, Limits, Start, check_entries};
 use jurat_pbft::{BatchTime, Now};
-use jurat_server::OnDisk;
 use jurat_store::{DataDir, MemFs};
 use jurat_trust::{
     Act, ActionType, Description, Draft, FederationId, KeySet, Name, NewTeam, Operation, OrderedTime,

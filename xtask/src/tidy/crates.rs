@@ -17,6 +17,9 @@ const LAYERS: &[&[&str]] = &[
     // Consensus must not depend on mail.
     &["engine", "gates"],
     &["client", "mail", "http"],
+    &["config", "content"],
+    // Neither knows the other.
+    &["backup", "mail-node"],
     &["server", "verify"],
     &["attest"],
     &["cli"],

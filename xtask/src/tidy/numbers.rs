@@ -90,7 +90,7 @@ const NUMBERS: &[Stated] = &[
             ("internals/membership.md", "more than {} seconds ahead"),
         ],
     ),
-    stated("server/src/config", "const FILE_MIB:", 1, &[("messages.md", "up to {} MiB")]),
+    stated("config/src/config", "const FILE_MIB:", 1, &[("messages.md", "up to {} MiB")]),
     stated("server/src/mirror", "const RETRY:", MINUTE, &[("withholding.md", "about {} minutes")]),
     stated("trust", "bounds(\"collusion.window-days\",", 1, &[("registry.md", "within {} days")]),
     stated("trust", "bounds(\"trust.initial-most\",", 1, &[("registry.md", "at most {} at first")]),

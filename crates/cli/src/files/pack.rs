@@ -8,7 +8,7 @@ use std::{
 
 use clap::Args;
 use jurat_attest::keys::holds_key;
-use jurat_server::PageSettings;
+use jurat_content::PageSettings;
 use jurat_text::names;
 use jurat_verify::{Draft, PackError, PackEvent, PackScope, Packer, pack::is_named_zip};
 use serde::Serialize;

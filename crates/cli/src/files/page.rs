@@ -10,10 +10,10 @@ use std::{
 
 use clap::Args;
 use jurat_client::time::rfc3339;
+use jurat_content::{PageSettings, PinnedAttestor, PinnedFederation, PinnedKey};
 use jurat_crypto::{SignatureType, Vkey};
 use jurat_log::{Policy, fingerprint};
 use jurat_pages::content_security_policy;
-use jurat_server::{PageSettings, PinnedAttestor, PinnedFederation, PinnedKey};
 use jurat_text::{names, printable};
 use jurat_trust::{FederationId, KeyBytes, Rejection};
 use jurat_verify::{

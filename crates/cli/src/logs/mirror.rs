@@ -14,12 +14,13 @@ use jurat_client::{
     url::check_onion,
     without_passwords,
 };
+use jurat_config::{LogConfig, MirrorConfig};
 use jurat_council::CouncilHistory;
 use jurat_crypto::Digest;
 use jurat_log::{
     Checkpoint, Note, Origin, Policy, TILE_WIDTH, TileCoord, TreeSize, redaction::redacted_path,
 };
-use jurat_server::{LogConfig, LogPeers, LogShown, MAX_MIRRORS, MirrorConfig, Source, SourceError};
+use jurat_server::{LogPeers, LogShown, MAX_MIRRORS, Source, SourceError};
 use jurat_store::{MirrorDir, MirrorDirError, MirroredLog, StdFs};
 use jurat_text::names;
 use serde::Serialize;

@@ -7,9 +7,9 @@ use std::{collections::BTreeSet, path::PathBuf, sync::Arc};
 use clap::{Args, Subcommand};
 use jurat_api::counts;
 use jurat_client::time::rfc3339_seconds;
+use jurat_config::Config;
 use jurat_council::CouncilHistory;
 use jurat_log::{Checkpoint, Cosignature, LogKey, Note, Origin};
-use jurat_server::Config;
 use jurat_store::{StdFs, WitnessDir};
 use serde::Serialize;
 

@@ -16,7 +16,7 @@ mod rotate;
 use std::{collections::BTreeSet, path::Path};
 
 use clap::Subcommand;
-use jurat_server::{
+use jurat_mail_node::{
     GateAnswer, GateJson, GateRequest, OwnerAnswer, OwnerRequest, ReaderAnswer, ReaderRequest,
 };
 

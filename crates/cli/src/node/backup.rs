@@ -20,12 +20,12 @@ use std::{
 use clap::Args;
 use jurat_api::{Trouble, counts};
 use jurat_client::time::rfc3339;
-use jurat_engine::DiskSpace;
-use jurat_server::{
+use jurat_config::{
     BackupRecord, Config, LastBackup, Restored, is_same_disk,
     layout::{BACKUP_LOG, FROM_BACKUP, Setting, VARIABLES},
-    problem_of_copy_disk,
 };
+use jurat_engine::DiskSpace;
+use jurat_server::problem_of_copy_disk;
 use jurat_store::{DataDir, StdFs};
 use jurat_text::{Command, names};
 use serde::Serialize;

@@ -10,7 +10,7 @@ use std::{net::SocketAddr, path::PathBuf};
 
 use clap::Args;
 use jurat_api::{Trouble, Urgency};
-use jurat_server::Restored;
+use jurat_config::Restored;
 use serde::Serialize;
 
 use crate::{

@@ -10,10 +10,9 @@ use std::{
 
 use clap::Args;
 use jurat_client::key_file::KeyFileIoError;
+use jurat_config::{Config, ConfigError, DataError, NodeFiles, Service, Withheld};
 use jurat_crypto::KeyFileError;
-use jurat_server::{
-    Config, ConfigError, DataError, Loss, NodeFiles, Role, RunError, Service, Startup, Withheld,
-};
+use jurat_server::{Loss, Role, RunError, Startup};
 use jurat_text::names;
 use tokio::{
     runtime::{Builder, Runtime},
@@ -169,7 +168,7 @@ fn check(config: &Config, files: &NodeFiles, dir: &Path) -> Result<Option<PathBu
     }
     // Opening the data on the real disk would write a new mark and checkpoint, which hides a loss, and leaves files that
     // belong to whoever checks.
-    Ok(jurat_server::examine(config, files).map_err(Failure::local)?.map(|_| config.data.clone()))
+    Ok(jurat_backup::examine(config, files).map_err(Failure::local)?.map(|_| config.data.clone()))
 }
 
 /// Creates the runtime of a member. It leaves one core to the driver's thread: a further worker would mostly be woken to

@@ -15,7 +15,7 @@ use std::{
 };
 
 use clap::ArgMatches;
-use jurat_server::{
+use jurat_config::{
     Config,
     layout::{FILES, Place},
 };

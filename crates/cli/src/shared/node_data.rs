@@ -5,7 +5,7 @@ mod system;
 
 use std::sync::Arc;
 
-use jurat_server::{Config, NodeFiles};
+use jurat_config::{Config, NodeFiles};
 use jurat_store::{BulletinStore, DataDir, LogStore, REPAIR_ADVICE, ScratchFs};
 
 pub(crate) use self::system::{denied_access, foreign_places, free_bytes, is_write_denied, other_owner};

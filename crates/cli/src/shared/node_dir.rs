@@ -10,9 +10,10 @@ use std::{
 };
 
 use jurat_api::status_json::Status;
+use jurat_config::{Config, LastRun, Restored, layout};
 use jurat_council::CouncilHistory;
 use jurat_crypto::{KeyUse, VerifyingKey};
-use jurat_server::{Config, LastRun, Needs, Position, Restored, Safeguards, layout};
+use jurat_server::{Needs, Position, Safeguards};
 use jurat_store::{DataDir, ScratchFs, StdFs, Vfs as _};
 use jurat_text::names;
 

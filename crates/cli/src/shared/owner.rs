@@ -9,7 +9,7 @@ use std::{
     time::Duration,
 };
 
-use jurat_server::{
+use jurat_mail_node::{
     Outlook, OwnerAnswer, OwnerRefusal, OwnerRequest, ReaderAnswer, ReaderRequest, owner_socket,
 };
 use serde::{Serialize, de::DeserializeOwned};

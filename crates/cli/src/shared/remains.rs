@@ -2,13 +2,14 @@
 
 use std::{ffi::OsStr, path::Path, rc::Rc};
 
+use jurat_backup::{
+    BatchFile, HistorySource, LogFiles, LostIndex, NewestHistory, Published, ReadFailure, Remains,
+    RestoreError,
+};
 use jurat_client::without_passwords;
+use jurat_config::{Config, layout::BACKUP_LOG};
 use jurat_council::CouncilHistory;
 use jurat_log::{Attestation, Entry, Fetch as _, LeafIndex, MAX_RECEIPT_BYTES, Receipt};
-use jurat_server::{
-    BatchFile, Config, HistorySource, LogFiles, LostIndex, NewestHistory, Published, ReadFailure, Remains,
-    RestoreError, layout::BACKUP_LOG,
-};
 use jurat_text::{Command, names};
 use jurat_verify::rules::{is_receipt, restore_signed};
 

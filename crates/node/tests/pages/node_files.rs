@@ -1,6 +1,6 @@
 //! The table of a node's files in `docs/configuration.md`.
 
-use jurat_server::layout::{FILES, NodeFile, Place, Transfer};
+use jurat_config::layout::{FILES, NodeFile, Place, Transfer};
 
 const HEADER: &str = "| file | place | content | secret | backup | successor |\n|---|---|---|---|---|---|\n";
 

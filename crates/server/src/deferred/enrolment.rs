@@ -15,14 +15,10 @@ use tokio::task::spawn_blocking;
 
 use super::added_keys;
 use crate::{
-    Config,
-    directory::{
-        admin_keys::KnownAdmins,
-        enrolment::{Enrolment, PreparedKey},
-    },
     http::Shared,
     problems::{free_federation, registration_of},
 };
+use jurat_config::{Config, Enrolment, KnownAdmins, PreparedKey};
 
 /// The name of the problems' check.
 const CHECK: &str = "enrolment";

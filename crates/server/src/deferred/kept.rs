@@ -13,14 +13,12 @@ use serde::{Deserialize, Serialize};
 use tracing::warn;
 
 use super::{added_keys, is_in_step};
-use crate::{
+use crate::http::Shared;
+use jurat_config::{
     Config,
-    config::read_bounded,
-    directory::{
-        layout::KEPT_OPERATIONS,
-        replacement::{Kind, replace},
-    },
-    http::Shared,
+    layout::KEPT_OPERATIONS,
+    read_bounded,
+    replacement::{Kind, replace},
 };
 
 /// Maximum number of records of the member's own operations, and of those of everybody else.

@@ -20,8 +20,8 @@ use tokio::sync::watch;
 use tracing::{error, info};
 
 use super::Following;
-use crate::guest::FollowedLog as _;
 use crate::witness::WitnessError;
+use jurat_mail_node::FollowedLog as _;
 
 /// Number of bytes in memory at which the store is flushed.
 const FLUSH_AT: usize = 32 << 20;

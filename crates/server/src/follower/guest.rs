@@ -7,10 +7,8 @@ use jurat_store::LogReader;
 use tokio::sync::watch;
 
 use super::Following;
-use crate::{
-    guest::{ContactAlarm, Contacts, FollowedLog},
-    problems::{Alarm, AlarmKind},
-};
+use crate::problems::{Alarm, AlarmKind};
+use jurat_mail_node::{ContactAlarm, Contacts, FollowedLog};
 
 impl FollowedLog for Following {
     fn log(&self) -> &LogReader {

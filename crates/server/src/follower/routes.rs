@@ -16,16 +16,21 @@ use jurat_engine::DiskSpace;
 use jurat_http::{Lane, Problem, Reads};
 use prometheus_client::{collector::Collector, encoding::DescriptorEncoder};
 
-use crate::http::{
-    LogView, VisitorFilter, attestations, council, hidden, intake::Intake, metrics,
-    mirror_metrics::MirrorMetrics, mirrors, operations, pages, photos, publish_metrics::PublishMetrics, read,
-    records, search, subjects, tiles, witness, writers,
+use crate::{
+    follower::Following,
+    http::{
+        LogView, VisitorFilter, attestations, council, hidden, intake::Intake, metrics,
+        mirror_metrics::MirrorMetrics, mirrors, operations, pages, photos, publish_metrics::PublishMetrics,
+        read, records, search, subjects, tiles, witness, writers,
+    },
+    mirror::Mirrors,
+    witness::NodeWitness,
 };
-use crate::{follower::Following, mirror::Mirrors, pages::PageSettings, witness::NodeWitness};
-use jurat_http::headers::TEXT;
-use jurat_http::metrics::labelled;
-use jurat_http::metrics::plain_counters;
-use jurat_http::metrics::plain_gauges;
+use jurat_content::PageSettings;
+use jurat_http::{
+    headers::TEXT,
+    metrics::{labelled, plain_counters, plain_gauges},
+};
 
 impl FromRef<Arc<Following>> for LogView {
     fn from_ref(following: &Arc<Following>) -> Self {

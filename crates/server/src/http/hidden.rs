@@ -17,7 +17,7 @@ use prometheus_client::{collector::Collector, encoding::DescriptorEncoder};
 use serde_json::Value;
 
 use super::LogView;
-use crate::redactions::Withheld;
+use jurat_config::Withheld;
 use jurat_http::{
     headers::BRIEF,
     metrics::{plain_counters, plain_gauges},

@@ -24,10 +24,10 @@ use prometheus_client::{
 };
 
 use super::{mirror_metrics::MirrorMetrics, publish_metrics::PublishMetrics, state::Shared};
-use crate::mail_http::metrics::BulletinMetrics;
 use jurat_api::status_json::MemberStatus;
 use jurat_engine::version;
 use jurat_http::metrics::{labelled, labelled_gauge, plain_counters, plain_gauges};
+use jurat_mail_node::BulletinMetrics;
 
 const OPENMETRICS: HeaderValue =
     HeaderValue::from_static("application/openmetrics-text; version=1.0.0; charset=utf-8");

@@ -9,9 +9,8 @@ use axum::{
 };
 
 use super::Shared;
-use crate::pages::PageSettings;
-use jurat_http::headers::BRIEF;
-use jurat_http::headers::HTML;
+use jurat_content::PageSettings;
+use jurat_http::headers::{BRIEF, HTML};
 
 /// Headers in addition to the policy in the page itself. They stop other sites from showing the page in a
 /// frame and having its readers click there.

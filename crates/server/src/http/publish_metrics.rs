@@ -2,7 +2,7 @@
 
 use prometheus_client::{collector::Collector, encoding::DescriptorEncoder};
 
-use crate::publisher::Progress;
+use jurat_backup::Progress;
 use jurat_http::metrics::{plain_counters, plain_gauges};
 
 /// Metrics of a node that publishes its log.

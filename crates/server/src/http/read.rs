@@ -21,12 +21,10 @@ use super::{
 use crate::{
     mirror::Mirrors,
     problems::{Alarm, AlarmKind},
-    publisher::Progress,
     witness::NodeWitness,
 };
-use jurat_http::headers::BRIEF;
-use jurat_http::headers::JSON;
-use jurat_http::headers::TEXT;
+use jurat_backup::Progress;
+use jurat_http::headers::{BRIEF, JSON, TEXT};
 
 /// Creates the checkpoint of an empty log, signed with a member's log key. It needs no quorum.
 pub(crate) fn empty_checkpoint(origin: &Origin, name: &KeyName, seed: &Seed) -> Arc<str> {

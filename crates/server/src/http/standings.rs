@@ -15,7 +15,7 @@ use jurat_store::{LogError, MAX_FOUND};
 use jurat_trust::{OrderedTime, standing::Topic};
 
 use super::state::LogView;
-use crate::redactions::Withheld;
+use jurat_config::Withheld;
 
 impl LogView {
     /// Completes the proof about a subject. Returns `None` if that would read more than `rows` rows of the map.

@@ -10,16 +10,15 @@ use jurat_log::{LeafIndex, TreeSize};
 use jurat_store::LogReader;
 
 use crate::{
-    bulletins::Bulletins,
     mirror::Mirrors,
     outside_witnesses::{PlainSigner, Witnessed},
-    photos::PhotoLists,
-    problems::MemberProblems,
-    problems::{Alarm, AlarmKind},
-    publisher::Progress,
-    redactions::WithheldFile,
+    problems::{Alarm, AlarmKind, MemberProblems},
     witness::NodeWitness,
 };
+use jurat_backup::Progress;
+use jurat_config::WithheldFile;
+use jurat_content::PhotoLists;
+use jurat_mail_node::Bulletins;
 
 /// Access to the parts of a member's node.
 pub(crate) struct Shared {

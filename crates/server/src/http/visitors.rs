@@ -25,13 +25,10 @@ use jurat_text::Command;
 use serde_json::Value;
 
 use super::cors::OPERATORS_PATHS;
-use crate::{
-    Config,
-    directory::{
-        last_run::LastRun,
-        layout::{Setting, named_files},
-    },
-    mirror::Mirrors,
+use crate::mirror::Mirrors;
+use jurat_config::{
+    Config, LastRun,
+    layout::{Setting, named_files},
 };
 use jurat_http::headers::HTML;
 

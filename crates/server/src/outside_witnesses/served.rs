@@ -12,8 +12,8 @@ use jurat_pbft::Epoch;
 use jurat_store::{DiskError, LogError, LogReader, StdFs, WitnessDir};
 use tokio::{sync::Notify, time::timeout};
 
-use crate::publisher::ServedCheckpoint;
-use crate::{Config, ConfigError, directory::council_files::policy_for_epoch};
+use jurat_backup::ServedCheckpoint;
+use jurat_config::{Config, ConfigError, council_files::policy_for_epoch};
 
 /// Time for which the served checkpoint may stand still behind the log without an alarm.
 const ALARM_AFTER: Duration = Duration::from_mins(1);

@@ -15,12 +15,10 @@ use super::{
     problem_of_disk, problems_of_registry, problems_of_status,
 };
 use crate::{
-    Config,
     deferred::DeferredProblems,
-    directory::admin_keys::KnownAdmins,
     http::{Shared, read, upkeep},
-    succession::Succession,
 };
+use jurat_config::{Config, KnownAdmins, Succession};
 
 /// Time for which a status waits for the registry, which a slow query may hold, and for disks, which may hang.
 const LOOK_TIMEOUT: Duration = Duration::from_millis(500);

@@ -15,10 +15,7 @@ use jurat_trust::{
 };
 use serde::Deserialize;
 
-use crate::{
-    directory::admin_keys::KnownAdmins,
-    succession::{Succession, predecessor_of},
-};
+use jurat_config::{KnownAdmins, Succession, predecessor_of};
 
 /// Number of digits by which commands name a proposal.
 const SHORT_ID: usize = 12;

@@ -5,10 +5,7 @@ use std::path::PathBuf;
 use jurat_api::status_json::Status;
 
 use super::{Needs, Position, Safeguards, complete_problem, completed};
-use crate::{
-    Config,
-    directory::{last_run::LastRun, layout::SETTINGS},
-};
+use jurat_config::{Config, LastRun, layout::SETTINGS};
 
 /// A running node's directory, with the settings of its start.
 pub(crate) struct OwnDirectory {

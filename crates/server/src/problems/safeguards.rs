@@ -26,11 +26,8 @@ use jurat_text::Command;
 
 pub use self::backups::backup_command;
 use super::problem_of_copy_disk;
-use crate::{
-    Config,
-    directory::{layout::UNCONDITIONAL, service::is_same_disk},
-    publisher::{BETTER_STORES, WITHOUT_CONDITIONS},
-};
+use jurat_backup::{BETTER_STORES, WITHOUT_CONDITIONS};
+use jurat_config::{Config, is_same_disk, layout::UNCONDITIONAL};
 
 /// The name of the check under which a solo log's safeguards are listed.
 const SOLO_LOG: &str = "solo log";

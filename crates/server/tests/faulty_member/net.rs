@@ -3,6 +3,7 @@
 use std::{collections::VecDeque, path::Path, sync::Arc};
 
 use jurat_codec::EntryBytes;
+use jurat_config::OnDisk;
 use jurat_council::{CouncilChange, Genesis};
 use jurat_crypto::Digest;
 use jurat_engine::StoredLedger;
@@ -12,7 +13,6 @@ use jurat_member::{
     Start, check_entries, former_members,
 };
 use jurat_pbft::{BatchTime, Now, Recipient, ReplicaId};
-use jurat_server::OnDisk;
 use jurat_store::{DataDir, MemFs};
 use rand::{SeedableRng as _, rngs::StdRng};
 

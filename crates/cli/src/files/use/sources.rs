@@ -4,8 +4,8 @@ use std::{collections::BTreeSet, ffi::OsString, path::Path, sync::mpsc, thread, 
 
 use jurat_attest::nodes::nodes_in;
 use jurat_client::{Lapse, Request, is_url};
+use jurat_config::layout;
 use jurat_council::CouncilHistory;
-use jurat_server::layout;
 use jurat_text::Command;
 use jurat_verify::source::GRACE;
 

@@ -6,12 +6,14 @@ use std::{path::PathBuf, sync::Arc};
 
 use clap::Args;
 use jurat_api::counts;
+use jurat_backup::audit_copy;
 use jurat_client::without_passwords;
+use jurat_config::{Config, is_unused};
 use jurat_council::{CouncilHistory, Genesis};
 use jurat_crypto::Digest;
 use jurat_log::{LeafIndex, Note, TreeSize};
 use jurat_member::State;
-use jurat_server::{Config, Loss, audit_copy, is_unused};
+use jurat_server::Loss;
 use jurat_store::{DataDir, FsckReport, LogError, LogReader, LogStore, RepairReport, ScratchFs, StdFs, Vfs};
 use jurat_text::names;
 use serde::Serialize;

@@ -7,11 +7,12 @@ use std::{
 };
 
 use clap::Args;
+use jurat_backup::WITHHOLDING_CHECK;
+use jurat_config::{Config, Withheld, layout};
 use jurat_log::{
     Erasure, LeafIndex,
     redaction::{MAX_REASON_BYTES, is_reason},
 };
-use jurat_server::{Config, WITHHOLDING_CHECK, Withheld, layout};
 use jurat_text::names;
 use serde::Serialize;
 

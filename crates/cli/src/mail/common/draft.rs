@@ -7,7 +7,7 @@ use std::{
 };
 
 use clap::Args;
-use jurat_server::{OwnerAnswer, OwnerRequest};
+use jurat_mail_node::{OwnerAnswer, OwnerRequest};
 
 use crate::{
     Failure,

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, path::Path};
 
-use jurat_server::{LossJson, ReaderRequest};
+use jurat_mail_node::{LossJson, ReaderRequest};
 
 use super::text::short_id;
 use crate::{

@@ -7,7 +7,7 @@ use std::{
 
 use data_encoding::BASE64;
 use jurat_mail::{Attachment, FileState, MAX_MESSAGE_BYTES};
-use jurat_server::{FileContent, HeldFile, files_dir};
+use jurat_mail_node::{FileContent, HeldFile, files_dir};
 use zeroize::Zeroizing;
 
 use crate::{

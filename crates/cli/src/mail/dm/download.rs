@@ -3,7 +3,7 @@
 use std::{io, path::Path};
 
 use jurat_mail::{FileId, SEALED_CHUNK_BYTES};
-use jurat_server::{intact_chunks, write_chunks};
+use jurat_mail_node::{intact_chunks, write_chunks};
 
 use super::line::Line;
 use crate::{Failure, shared::output::Output};

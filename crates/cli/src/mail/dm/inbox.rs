@@ -7,7 +7,7 @@ use std::{
 
 use clap::Args;
 use jurat_crypto::{Digest, Phrase};
-use jurat_server::{
+use jurat_mail_node::{
     HeldFile, LetterJson, OwnerAnswer, OwnerRequest, ReaderAnswer, ReaderRequest, marked_name,
 };
 use serde::Serialize;

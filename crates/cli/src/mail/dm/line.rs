@@ -6,7 +6,7 @@ use std::{
 };
 
 use jurat_client::{Answer, ClientError, Request};
-use jurat_server::MAX_CHUNKS_AT_ONCE;
+use jurat_mail_node::MAX_CHUNKS_AT_ONCE;
 use serde::de::DeserializeOwned;
 use tokio::runtime::Runtime;
 

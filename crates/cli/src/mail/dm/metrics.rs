@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use jurat_server::{OwnerAnswer, OwnerRequest};
+use jurat_mail_node::{OwnerAnswer, OwnerRequest};
 use serde::Serialize;
 
 use crate::{

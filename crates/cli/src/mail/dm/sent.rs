@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use jurat_server::{ReaderAnswer, ReaderRequest, SentJson, SentReport, marked_name};
+use jurat_mail_node::{ReaderAnswer, ReaderRequest, SentJson, SentReport, marked_name};
 
 use crate::{
     Failure,

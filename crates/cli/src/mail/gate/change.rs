@@ -7,7 +7,7 @@ use std::{
 };
 
 use clap::Args;
-use jurat_server::{GateAnswer, GateRequest, OutcomeJson};
+use jurat_mail_node::{GateAnswer, GateRequest, OutcomeJson};
 
 use super::{ask_gates, gates, id_of, other_answer, shown};
 use crate::{Failure, shared::output::Output};

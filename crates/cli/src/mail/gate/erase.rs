@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use jurat_server::{GateAnswer, GateRequest};
+use jurat_mail_node::{GateAnswer, GateRequest};
 
 use super::{aside, ask_gates, gates, other_answer, set_aside};
 use crate::{Failure, shared::output::Output};

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use jurat_server::{GateAnswer, GateRequest};
+use jurat_mail_node::{GateAnswer, GateRequest};
 
 use super::{ask_gates, other_answer};
 use crate::{Failure, shared::output::Output};

@@ -1,7 +1,7 @@
 //! `jurat gate invite`
 
 use clap::Args;
-use jurat_server::GateRequest;
+use jurat_mail_node::GateRequest;
 
 use super::change::{ChangeArguments, propose};
 use crate::{Failure, shared::output::Output};

@@ -3,7 +3,7 @@
 use std::{path::PathBuf, thread::sleep};
 
 use clap::Args;
-use jurat_server::{GateAnswer, GateRequest, OwnerAnswer, OwnerRequest};
+use jurat_mail_node::{GateAnswer, GateRequest, OwnerAnswer, OwnerRequest};
 
 use super::{change::POLL, gates, other_answer};
 use crate::{

@@ -7,7 +7,7 @@ use std::{
 
 use clap::Args;
 use jurat_mail::FileState;
-use jurat_server::{
+use jurat_mail_node::{
     GateJson, GateRequest, HeldNote, NoteJson, PlacedNoteJson, ReaderAnswer, ReaderRequest, Selection,
     marked_name,
 };

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, path::Path};
 
 use jurat_mail::ReaderTrouble;
-use jurat_server::TroubledReader;
+use jurat_mail_node::TroubledReader;
 use jurat_text::Command;
 
 use crate::shared::{output::Output, owner::health};

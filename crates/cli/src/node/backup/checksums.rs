@@ -2,11 +2,11 @@
 
 use std::{fs, path::Path};
 
-use jurat_crypto::Digest;
-use jurat_server::{
+use jurat_config::{
     Config, Withheld,
     layout::{FROM_BACKUP, SETTINGS},
 };
+use jurat_crypto::Digest;
 
 use super::copying::{MAX_FILE_BYTES, read_small, read_withheld};
 use crate::{Failure, shared::files};

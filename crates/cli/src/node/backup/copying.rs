@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use jurat_server::{
+use jurat_config::{
     Config, Withheld,
     layout::{FILES, MIRROR_SETTINGS, NodeFile, Transfer},
 };

@@ -2,10 +2,11 @@
 
 use std::{path::Path, sync::Arc};
 
+use jurat_backup::{BatchFile, Remains};
 use jurat_client::outgoing::Outgoing;
+use jurat_config::{Config, Restored, layout::BACKUP_LOG};
 use jurat_council::CouncilHistory;
 use jurat_crypto::{KeyUse, VerifyingKey};
-use jurat_server::{BatchFile, Config, Remains, Restored, layout::BACKUP_LOG};
 use jurat_store::{MirrorDir, StdFs, WitnessDir};
 
 use super::{HAS_TILES, Interruption, KeyText, checksums, copying::read_withheld, has_line};

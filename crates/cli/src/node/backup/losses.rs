@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path};
 
-use jurat_server::{
+use jurat_config::{
     Config, Restored, Withheld,
     layout::{LAST_RUN, VARIABLES},
 };

@@ -2,9 +2,11 @@
 
 use std::{fs::File, io::BufWriter, path::Path, sync::Arc};
 
+use jurat_backup::BatchFile;
+use jurat_content::{StoredBatch, stored_batches};
 use jurat_crypto::NetworkId;
 use jurat_engine::DiskSpace;
-use jurat_server::{BatchFile, ReaderAnswer, ReaderRequest, StoredBatch, stored_batches};
+use jurat_mail_node::{ReaderAnswer, ReaderRequest};
 use jurat_store::{DataDir, DataDirError, LogStore, ScratchFs};
 use jurat_text::names;
 

@@ -2,7 +2,7 @@
 
 use std::{fs, io::ErrorKind, path::Path};
 
-use jurat_server::place_of_backups;
+use jurat_config::place_of_backups;
 use jurat_text::names;
 
 use crate::{

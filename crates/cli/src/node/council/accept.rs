@@ -6,8 +6,8 @@ use std::{
 };
 
 use clap::Args;
+use jurat_config::{Config, Enrolment, LastBackup, layout};
 use jurat_council::{Genesis, MAX_HISTORY_BYTES, Member};
-use jurat_server::{Config, Enrolment, LastBackup, layout};
 use jurat_text::{Command, names};
 use jurat_trust::{FederationId, WriterMode};
 use serde::Serialize;

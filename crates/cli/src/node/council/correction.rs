@@ -3,9 +3,9 @@
 
 use std::path::Path;
 
+use jurat_config::{Enrolment, layout};
 use jurat_council::{CouncilHistory, Founder, MAX_HISTORY_BYTES, Member};
 use jurat_crypto::KeyName;
-use jurat_server::{Enrolment, layout};
 use jurat_text::{Command, names};
 
 use super::{accept, addresses::Addresses, setup};

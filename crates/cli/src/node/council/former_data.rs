@@ -6,10 +6,10 @@ use std::{
     sync::Arc,
 };
 
+use jurat_config::Config;
 use jurat_council::{Genesis, Member};
 use jurat_crypto::NetworkId;
 use jurat_log::{Checkpoint, MAX_NOTE_BYTES, Note};
-use jurat_server::Config;
 use jurat_store::{DataDir, DataDirError, StdFs};
 use jurat_text::names;
 

@@ -6,11 +6,12 @@ use std::{
 };
 
 use jurat_api::status_json::Status;
+use jurat_config::Config;
 use jurat_council::{ChangeRefusal, CouncilChange, CouncilHistory, EpochStep, MembershipChange, Newcomer};
 use jurat_engine::unix_millis;
 use jurat_log::UnixMillis;
 use jurat_pbft::{ChangeError, CouncilError};
-use jurat_server::{CallOff, Config, registration_of};
+use jurat_server::{CallOff, registration_of};
 use jurat_text::{Command, names};
 
 use super::{change_file, federation_name};

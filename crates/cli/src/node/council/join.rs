@@ -10,9 +10,9 @@ use std::{
 use clap::Args;
 use jurat_api::counts;
 use jurat_client::{is_url, key_file, url::check_peer};
+use jurat_config::{Enrolment, Succession, predecessor_of};
 use jurat_council::{CouncilChange, CouncilHistory, Member, MemberName, MembershipChange, Newcomer, Seat};
 use jurat_crypto::{KeyUse, Seed};
-use jurat_server::{Enrolment, Succession, predecessor_of};
 use jurat_text::{Command, names};
 use jurat_trust::FederationId;
 use serde::Serialize;

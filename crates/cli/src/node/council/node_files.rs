@@ -9,9 +9,9 @@ use std::{
 
 use hyper::Uri;
 use jurat_client::key_file;
+use jurat_config::Config;
 use jurat_council::{Genesis, HttpUrl, Member, MemberName};
 use jurat_crypto::{KeyName, SecretKey, Seed};
-use jurat_server::Config;
 use jurat_store::{DataDir, StdFs};
 use jurat_text::{Command, names};
 use zeroize::Zeroizing;

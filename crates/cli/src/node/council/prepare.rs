@@ -4,11 +4,11 @@ use std::{net::SocketAddr, path::PathBuf};
 
 use clap::Args;
 use jurat_client::{key_file, time::rfc3339_seconds};
+use jurat_config::Config;
 use jurat_council::{Founder, Genesis, MemberName, RulesVersion};
 use jurat_crypto::Seed;
 use jurat_engine::unix_millis;
 use jurat_log::UnixSeconds;
-use jurat_server::Config;
 use jurat_text::{Command, names};
 use serde::Serialize;
 

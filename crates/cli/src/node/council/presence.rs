@@ -3,9 +3,9 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use jurat_api::status_json::Status;
+use jurat_config::{Config, layout};
 use jurat_council::CouncilHistory;
 use jurat_log::witness::member_urls;
-use jurat_server::{Config, layout};
 use tokio::{task::JoinSet, time::sleep};
 
 use crate::{

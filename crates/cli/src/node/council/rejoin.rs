@@ -10,11 +10,11 @@ use std::{
 
 use clap::Args;
 use jurat_api::counts;
-use jurat_council::{CouncilHistory, MemberName};
-use jurat_server::{
-    Config, KeptData, LastRun, LastStop, NodeFiles, Plan, Published, ReadFailure, Remains, Restoration,
-    Restored, Salvage, SoloNode, check_former_data, layout,
+use jurat_backup::{
+    KeptData, Plan, Published, ReadFailure, Remains, Restoration, Salvage, SoloNode, check_former_data,
 };
+use jurat_config::{Config, LastRun, LastStop, NodeFiles, Restored, layout};
+use jurat_council::{CouncilHistory, MemberName};
 use jurat_text::names;
 use serde::Serialize;
 
@@ -304,7 +304,7 @@ fn prepare(
     remains: &mut Remains,
     plan: Option<&Plan>,
     output: Output,
-) -> Result<Prepared, jurat_server::DataError> {
+) -> Result<Prepared, jurat_config::DataError> {
     let disaster = !lost.is_empty();
     let stand_ins =
         lost.iter().take(stand_ins_needed(history, lost.len())).map(ToString::to_string).collect();

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use jurat_attest::Signer;
 use jurat_client::key_file;
+use jurat_config::{Enrolment, LastBackup, PreparedKey, layout, place_of_backups};
 use jurat_council::{Genesis, MemberName, RulesVersion};
 use jurat_crypto::{KeyName, SecretKey, Seed, VerifyingKey};
-use jurat_server::{Enrolment, LastBackup, PreparedKey, layout, place_of_backups};
 use jurat_text::{Command, names};
 use jurat_trust::{FederationId, SignedOperation};
 

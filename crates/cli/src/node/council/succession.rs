@@ -13,9 +13,9 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use jurat_api::Trouble;
 use jurat_client::key_file;
+use jurat_config::{Config, Succession};
 use jurat_council::{CouncilChange, CouncilHistory, MembershipChange, Seat};
 use jurat_crypto::Seed;
-use jurat_server::{Config, Succession};
 use jurat_text::Command;
 
 use crate::{

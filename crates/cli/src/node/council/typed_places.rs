@@ -5,9 +5,9 @@ use std::net::SocketAddr;
 
 use hyper::{Uri, http::uri::Authority};
 use jurat_client::url::check_peer;
+use jurat_config::share_port;
 use jurat_council::{HttpUrl, PeerAddress};
 use jurat_log::Origin;
-use jurat_server::share_port;
 
 use super::{
     node_files::{http_listen, listen},

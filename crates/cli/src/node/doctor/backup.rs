@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use jurat_api::{Urgency, counts};
-use jurat_server::Restored;
+use jurat_config::Restored;
 use jurat_text::Command;
 use zeroize::Zeroizing;
 

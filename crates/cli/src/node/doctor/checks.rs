@@ -13,11 +13,12 @@ use jurat_api::{
     status_json::{MemberStatus, Status},
 };
 use jurat_client::{key_file, outgoing::Outgoing, time::rfc3339};
+use jurat_config::{Config, DataError, Succession};
 use jurat_council::CouncilHistory;
 use jurat_engine::DiskSpace;
 use jurat_log::{BatchStamp, Checkpoint, MAX_NOTE_BYTES, Note};
 use jurat_member::Limits;
-use jurat_server::{Config, DataError, Loss, Succession, addresses_of_members, losses, problem_of_disk};
+use jurat_server::{Loss, addresses_of_members, losses, problem_of_disk};
 use jurat_store::DataDirError;
 use jurat_text::{Command, names};
 
@@ -175,8 +176,8 @@ fn data(
         }
         let state =
             if findings.iter().any(|finding| finding.check == "data") { "can be opened" } else { "is whole" };
-        let latest = jurat_server::check_latest_data(path, config, &files);
-        findings.push(match latest.and_then(|()| jurat_server::examine(config, &files)) {
+        let latest = jurat_backup::check_latest_data(path, config, &files);
+        findings.push(match latest.and_then(|()| jurat_backup::examine(config, &files)) {
             Ok(Some(known)) => {
                 history = Some(known);
                 Finding::ok("data", format!("{} {state}", names::shown(&config.data)))

@@ -3,7 +3,8 @@
 use std::path::Path;
 
 use jurat_api::{Trouble, Urgency, counts, status_json::Status};
-use jurat_server::{Config, Health, LastStop, Suspect};
+use jurat_config::{Config, LastStop, Suspect};
+use jurat_mail_node::Health;
 use jurat_text::Command;
 
 use super::{Finding, Verdict};

@@ -1,7 +1,8 @@
 //! The safeguards that a node lacks, beside those that it has reported itself.
 
 use jurat_api::{Trouble, Urgency};
-use jurat_server::{Position, Safeguards, Withheld};
+use jurat_config::Withheld;
+use jurat_server::{Position, Safeguards};
 
 use super::Finding;
 use crate::{node::init::steps::Machine, shared::node_dir::NodeDir};

@@ -1,8 +1,8 @@
 //! The copy of a new public log. `init` writes it, so that an empty place is an error from the node's first start on.
 
-use jurat_server::{
-    BETTER_STORES, BucketReader, BucketTrial, Config, NewCopy, NodeFiles, WITHOUT_CONDITIONS, run_member,
-};
+use jurat_backup::{BETTER_STORES, BucketReader, BucketTrial, WITHOUT_CONDITIONS};
+use jurat_config::{Config, NewCopy, NodeFiles};
+use jurat_server::run_member;
 use tokio::sync::watch;
 
 use super::enrolment::unlisted;

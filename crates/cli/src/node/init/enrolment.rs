@@ -6,9 +6,10 @@ use std::{
 };
 
 use jurat_attest::Signer;
+use jurat_config::{Config, KnownAdmins, NodeFiles};
 use jurat_council::MemberName;
 use jurat_crypto::{NetworkId, SecretKey};
-use jurat_server::{Config, KnownAdmins, NodeFiles, run_member};
+use jurat_server::run_member;
 use jurat_trust::{
     Act, EnrolmentRequest, FederationId, KeyGroup, KeySet, Name, Operation, OperationSignature, Registration,
     Settings, SignedOperation,

@@ -8,7 +8,7 @@ use std::{
 };
 
 use clap::Args;
-use jurat_server::{NodeFiles, layout, place_of_backups};
+use jurat_config::{NodeFiles, layout, place_of_backups};
 use jurat_text::names;
 use jurat_trust::{FederationId, WriterMode};
 use serde::Serialize;

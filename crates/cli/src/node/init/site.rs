@@ -7,8 +7,8 @@ use std::{
     path::Path,
 };
 
+use jurat_config::Config;
 use jurat_crypto::Digest;
-use jurat_server::Config;
 use url::Url;
 
 use crate::shared::{files, node_dir::local_address};

@@ -4,11 +4,12 @@
 use std::path::{Path, PathBuf};
 
 use jurat_client::key_file;
-use jurat_server::{
-    Service, backup_command, is_same_disk,
+use jurat_config::{
+    Service, is_same_disk,
     layout::{self, Setting},
     place_of_backups,
 };
+use jurat_server::backup_command;
 use jurat_text::{Command, names};
 use jurat_trust::FederationId;
 

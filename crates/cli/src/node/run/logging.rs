@@ -18,7 +18,8 @@ use std::{
     time::Duration,
 };
 
-use jurat_server::{DROPPED_LOG_LINES, LogConfig, LogFormat};
+use jurat_config::{LogConfig, LogFormat};
+use jurat_server::DROPPED_LOG_LINES;
 use tracing_appender::non_blocking::{NonBlocking, NonBlockingBuilder};
 use tracing_subscriber::{
     Layer as _,
@@ -141,7 +142,7 @@ pub(crate) fn start_logging(config: &LogConfig, dir: &Path) -> Result<(), Failur
 
 /// Parses a log level, or levels by the module that writes a line.
 pub(crate) fn log_filter(level: &str) -> Result<Targets, Failure> {
-    // The module `jurat::runtime` consists of three crates.
+    // The module `jurat::runtime` consists of several crates.
     let expand = |directive: &str| {
         let Some(rest) =
             directive.strip_prefix("jurat::runtime").or_else(|| directive.strip_prefix("jurat_server"))
@@ -149,7 +150,8 @@ pub(crate) fn log_filter(level: &str) -> Result<Targets, Failure> {
             return directive.to_owned();
         };
         let http = rest.strip_prefix("::http").unwrap_or(rest);
-        format!("jurat_server{rest},jurat_engine{rest},jurat_http{http}")
+        let parts = ["server", "engine", "config", "content", "backup", "mail_node"];
+        parts.map(|part| format!("jurat_{part}{rest},")).concat() + &format!("jurat_http{http}")
     };
     let mut directives: Vec<String> = level.split(',').map(expand).collect();
     // A mistyped level is a valid name of a module, and would silence everything else, alarms too.
@@ -178,6 +180,12 @@ mod tests {
         for filter in ["jurat=debug", "warn,jurat::runtime::http=debug", "jurat_server=debug"] {
             assert!(shows(filter, "jurat_server::http") && !shows(filter, "hyper"), "{filter}");
             assert!(shows(filter, "jurat_http::server"), "{filter}");
+        }
+        for target in ["config::on_disk", "content::photos", "backup::publisher", "mail_node::bulletins"] {
+            let module = target.split_once("::").unwrap().1;
+            for filter in ["jurat::runtime=debug".into(), format!("jurat_server::{module}=debug")] {
+                assert!(shows(&filter, &format!("jurat_{target}")), "{filter}");
+            }
         }
         assert!(shows("jurat::runtime::link=debug", "jurat_engine::link::connections"));
         assert!(log_filter("loud").is_ok_and(|filter| filter.would_enable("jurat_server", &Level::INFO)));

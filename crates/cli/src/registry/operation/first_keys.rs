@@ -8,8 +8,8 @@ use std::{
 };
 
 use jurat_api::Trouble;
+use jurat_config::{Enrolment, PreparedKey};
 use jurat_crypto::NetworkId;
-use jurat_server::{Enrolment, PreparedKey};
 use jurat_text::Command;
 use jurat_trust::{Act, Operation};
 

@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 
 use data_encoding::HEXLOWER;
 use jurat_client::registry_json::{AsOf, FederationShown, Query};
+use jurat_config::KnownAdmins;
 use jurat_crypto::VerifyingKey;
-use jurat_server::KnownAdmins;
 use jurat_trust::{Act, KeyGroup};
 
 use super::{file::OperationFile, needs::needs};

@@ -2,11 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
+use jurat_config::{Config, Withheld};
 use jurat_log::{
     Redaction, TileCoord, TileKind, Tombstone,
     redaction::{Cause, rewrite_bundle},
 };
-use jurat_server::{Config, Withheld};
 use jurat_verify::{Location, Source};
 
 use super::directory;

@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use jurat_server::Config;
+use jurat_config::Config;
 
 pub(crate) const fn denied_access(_: &Config) -> Option<String> {
     None

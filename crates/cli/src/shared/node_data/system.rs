@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use jurat_server::Config;
+use jurat_config::Config;
 use rustix::{
     fs::{Access, access, statvfs},
     io::Errno,

@@ -4,8 +4,8 @@ use std::{net::SocketAddr, path::PathBuf};
 
 use clap::{Args, FromArgMatches as _};
 use jurat_client::url::check_peer;
+use jurat_config::{Config, LogFormat, layout};
 use jurat_council::PeerAddress;
-use jurat_server::{Config, LogFormat, layout};
 
 use crate::Failure;
 

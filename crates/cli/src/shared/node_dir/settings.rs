@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, fmt, path::Path};
 
-use jurat_server::{
+use jurat_config::{
     Config,
     layout::{self, Transfer},
 };

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use jurat_api::counts;
-use jurat_server::{Health, ReaderAnswer, ReaderRequest};
+use jurat_mail_node::{Health, ReaderAnswer, ReaderRequest};
 use jurat_text::Message;
 
 use super::{Unserved, ask_reader, other_answer};

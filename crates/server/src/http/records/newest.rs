@@ -11,10 +11,8 @@ use super::{
     Span,
     selection::{PublicEntries, Selection},
 };
-use crate::{
-    http::{LogView, PAGE_BYTES},
-    redactions::Withheld,
-};
+use crate::http::{LogView, PAGE_BYTES};
+use jurat_config::Withheld;
 
 /// Maximum number of entries that are read for one page.
 const MAX_SCANNED: usize = 16_384;

@@ -12,7 +12,9 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::{Span, list, words::Words, wrong};
-use crate::{http::LogView, photos::tags::Filter, redactions::Withheld};
+use crate::http::LogView;
+use jurat_config::Withheld;
+use jurat_content::Filter;
 
 /// Maximum number of keys, and of statement ids, in a query. This many fit into the request line that nginx accepts.
 const MAX_LISTED: usize = 100;

@@ -16,11 +16,7 @@ use jurat_text::Command;
 use jurat_trust::MILLIS_PER_DAY;
 
 use super::{Position, Safeguards};
-use crate::directory::{
-    last_backup::{BackupRecord, LastBackup},
-    layout::SETTINGS,
-    service::{Service, is_same_disk, place_of_backups},
-};
+use jurat_config::{BackupRecord, LastBackup, Service, is_same_disk, layout::SETTINGS, place_of_backups};
 
 /// Age at which the last backup is overdue, in days. The packaged timer makes one each day.
 const MAX_BACKUP_DAYS: u64 = 2;

@@ -3,8 +3,9 @@
 use std::io;
 
 use jurat_client::outgoing::Outgoing;
+use jurat_config::Config;
 use jurat_log::Fetch;
-use jurat_server::{Config, Getter, Source};
+use jurat_server::{Getter, Source};
 use tokio::runtime::Runtime;
 
 use crate::{Failure, shared::node_dir::NodeDir};

@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
-pub(crate) use jurat_server::Rehearsal;
-use jurat_server::{Backup, Published, layout::BACKUP_LOG};
+pub(crate) use jurat_backup::Rehearsal;
+use jurat_backup::{Backup, Published};
+use jurat_config::layout::BACKUP_LOG;
 
 use crate::{
     Failure,
@@ -38,5 +39,5 @@ pub(crate) fn rehearse(
         size: examined.log.map_or(0, |log| log.size),
         link: examined.link,
     };
-    jurat_server::rehearse(&backup, &copy, acknowledged, &warner(output)).map_err(stopped)
+    jurat_backup::rehearse(&backup, &copy, acknowledged, &warner(output)).map_err(stopped)
 }

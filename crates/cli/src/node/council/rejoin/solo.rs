@@ -3,8 +3,9 @@
 use std::path::Path;
 
 use jurat_api::{counts, time::rfc3339};
+use jurat_backup::{Restoration, SoloNode, UsedCopy};
+use jurat_config::{Config, Restored};
 use jurat_engine::unix_millis;
-use jurat_server::{Config, Restoration, Restored, SoloNode, UsedCopy};
 use jurat_trust::MILLIS_PER_DAY;
 
 use crate::{

@@ -4,8 +4,8 @@
 use jurat_api::Trouble;
 use jurat_attest::Signer;
 use jurat_client::registry_json::{FederationShown, Query, Sequences, Summary};
+use jurat_config::Succession;
 use jurat_crypto::{KeyUse, SecretKey, SignatureType, VerifyingKey};
-use jurat_server::Succession;
 use jurat_text::{Command, names};
 use jurat_trust::{
     Act, FederationId, KeyBytes, KeyGroup, Operation, OperationSignature, OrderedTime, RevocationTerms,

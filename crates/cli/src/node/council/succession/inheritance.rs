@@ -2,10 +2,10 @@
 
 use std::{collections::BTreeMap, path::Path, sync::Arc};
 
+use jurat_config::{Config, Restored, is_unused, layout};
 use jurat_council::{CouncilHistory, Member, Seat};
 use jurat_crypto::{KeyUse, Vkey};
 use jurat_log::{Checkpoint, Cosignature, Note};
-use jurat_server::{Config, Restored, is_unused, layout};
 use jurat_store::{StdFs, WitnessDir};
 use jurat_text::names;
 

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use jurat_server::{Restored, layout};
+use jurat_config::{Restored, layout};
 use jurat_text::names;
 
 use crate::{

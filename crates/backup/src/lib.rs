@@ -1,0 +1,25 @@
+//! The published copy of a Jurat log, and the restore of a node from its copy and backups.
+//!
+#![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
+
+mod batches;
+mod comparison;
+mod examination;
+mod former_data;
+mod publisher;
+mod restore;
+mod salvage;
+
+pub use batches::{BatchFile, published_batches, read_batches};
+pub use examination::{check_start, examine, examine_if_outdated};
+pub use former_data::{check_former_data, check_latest_data};
+pub use publisher::{
+    BETTER_STORES, BucketReader, BucketTrial, CopyAccessError, CopyReport, Place, PlaceError, Progress,
+    Publisher, RollbackCheck, ServedCheckpoint, WITHHOLDING_CHECK, WITHOUT_CONDITIONS, audit_copy,
+};
+pub use restore::{
+    Backup, Files as LogFiles, HistorySource, LostIndex, NewestHistory, OwnLog, Plan, Published, ReadFailure,
+    RebuiltIndex, Rehearsal, Remains, Restoration, RestoreError, RestoreLoss, SoloNode, UsedCopy, Warn,
+    rehearse,
+};
+pub use salvage::{KeptData, LogCopy, LogEnd, Salvage, VerifiedBatches};
