@@ -20,6 +20,8 @@ pub struct Config {
     pub max_batch_requests: usize,
     /// Maximum total size of a batch's request bodies, in bytes, as stated with each request. A larger
     /// request gets a batch of its own. A backup refuses a proposal that exceeds this limit.
+    ///
+    /// Members don't compare this setting. If it differs, large batches are refused, and the view changes.
     pub max_batch_bytes: usize,
     /// Time for which a primary with batches in flight waits for more requests, in milliseconds.
     pub batch_delay: u64,

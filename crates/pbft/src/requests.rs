@@ -300,6 +300,24 @@ mod tests {
 
     proptest! {
         #[test]
+        fn a_batch_above_the_limit_has_one_request(
+            waiting in prop::collection::vec((0..4_u16, prop::sample::select(vec![0, 1, 40, 100, 101, 500])), 1..12),
+        ) {
+            let mut requests = Requests::new(0);
+            let mut sizes = BTreeMap::new();
+            for (name, (lane, size)) in (0..).zip(waiting) {
+                let source = if lane < 2 { Source::Member(ReplicaId(lane)) } else { Source::Relay(ReplicaId(lane)) };
+                requests.insert(source, digest(name), size, 0);
+                sizes.insert(digest(name), size);
+            }
+            while requests.unproposed() > 0 {
+                let batch = requests.take(20, 100);
+                let bytes: usize = batch.iter().map(|request| sizes[request]).sum();
+                prop_assert!(batch.len() == 1 || (!batch.is_empty() && bytes <= 100), "{} with {bytes}", batch.len());
+            }
+        }
+
+        #[test]
         fn a_request_in_several_lanes_counts_and_is_proposed_once(
             steps in prop::collection::vec((0..8, 0..3_u16, 0..9_u64), 0..80),
         ) {

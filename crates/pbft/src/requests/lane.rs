@@ -84,6 +84,10 @@ impl Lane {
     /// Adds the oldest requests that are not in any proposal to a batch, and returns their size. The first may exceed
     /// the `share`, but only a batch's only request may exceed the `room` in bytes.
     pub(super) fn take(&mut self, batch: &mut Vec<RequestDigest>, share: Amount, room: usize) -> usize {
+        // Even an empty request must not join one that exceeds the limit, or the backups would refuse the batch.
+        if room == 0 && !batch.is_empty() {
+            return 0;
+        }
         let mut taken = Amount::default();
         for (arrival, digest, waiting) in
             self.queue.since(self.proposed_below).filter(|(.., waiting)| !waiting.proposed)
