@@ -102,7 +102,7 @@ fn new_view() -> Signed<NewView> {
 }
 
 fn renewal() -> Change {
-    Change::renewal(ReplicaId(26), key(27))
+    Change::Renew { member: ReplicaId(26), key: key(27) }
 }
 
 fn link() -> EpochLink {

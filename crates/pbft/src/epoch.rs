@@ -13,6 +13,8 @@ use crate::{
 
 /// The change between a council and the next one.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[serde(from = "StoredChange", into = "StoredChange")]
+#[non_exhaustive]
 pub enum Change {
     /// A member with this voting key joins. A council of one gains two *companions* with it: see
     /// [`EpochLink::verify_with`].
@@ -27,36 +29,27 @@ pub enum Change {
         /// The voting key of the member that joins.
         join: VerifyingKey,
     },
+    /// A member keeps its id and gets a new voting key. Nobody leaves or joins.
+    Renew {
+        /// The member.
+        member: ReplicaId,
+        /// Its new voting key.
+        key: VerifyingKey,
+    },
 }
 
-/// The bit in the leaving id that marks a [`Change::Replace`] as a renewal. No member's id has it. `Change` is
-/// exhaustive, so it can't gain a variant.
-pub(crate) const RENEWAL: u16 = 1 << 15;
-
 impl Change {
-    /// Creates the change by which a member keeps its id and gets a new voting key. Nobody leaves or joins.
-    #[must_use]
-    pub const fn renewal(member: ReplicaId, key: VerifyingKey) -> Self {
-        Self::Replace { leave: ReplicaId(member.0 | RENEWAL), join: key }
-    }
-
     /// Returns the member that gets a new voting key, with that key.
     #[must_use]
     pub const fn renews(&self) -> Option<(ReplicaId, &VerifyingKey)> {
-        match self {
-            Self::Replace { leave, join } if leave.0 & RENEWAL != 0 => {
-                Some((ReplicaId(leave.0 & !RENEWAL), join))
-            }
-            _ => None,
-        }
+        if let Self::Renew { member, key } = self { Some((*member, key)) } else { None }
     }
 
     /// Id of the leaving member.
     #[must_use]
     pub const fn leaves(&self) -> Option<ReplicaId> {
         match self {
-            _ if self.renews().is_some() => None,
-            Self::Add(_) => None,
+            Self::Add(_) | Self::Renew { .. } => None,
             Self::Remove(leave) | Self::Replace { leave, .. } => Some(*leave),
         }
     }
@@ -65,9 +58,46 @@ impl Change {
     #[must_use]
     pub const fn joins(&self) -> Option<&VerifyingKey> {
         match self {
-            _ if self.renews().is_some() => None,
-            Self::Remove(_) => None,
+            Self::Remove(_) | Self::Renew { .. } => None,
             Self::Add(join) | Self::Replace { join, .. } => Some(join),
+        }
+    }
+}
+
+/// The bit in the leaving id that marks a stored replacement as a renewal. No member's id has it.
+pub(crate) const RENEWAL: u16 = 1 << 15;
+
+/// A [`Change`] as journals and frames have it.
+#[derive(Serialize, Deserialize)]
+#[serde(rename = "Change")]
+enum StoredChange {
+    Add(VerifyingKey),
+    Remove(ReplicaId),
+    Replace { leave: ReplicaId, join: VerifyingKey },
+}
+
+impl From<Change> for StoredChange {
+    fn from(change: Change) -> Self {
+        match change {
+            Change::Add(key) => Self::Add(key),
+            Change::Remove(member) => Self::Remove(member),
+            Change::Replace { leave, join } => Self::Replace { leave, join },
+            Change::Renew { member, key } => {
+                Self::Replace { leave: ReplicaId(member.0 | RENEWAL), join: key }
+            }
+        }
+    }
+}
+
+impl From<StoredChange> for Change {
+    fn from(change: StoredChange) -> Self {
+        match change {
+            StoredChange::Add(key) => Self::Add(key),
+            StoredChange::Remove(member) => Self::Remove(member),
+            StoredChange::Replace { leave: ReplicaId(marked @ RENEWAL..), join } => {
+                Self::Renew { member: ReplicaId(marked - RENEWAL), key: join }
+            }
+            StoredChange::Replace { leave, join } => Self::Replace { leave, join },
         }
     }
 }
@@ -156,10 +186,10 @@ impl EpochLink {
                 out.push(2);
                 out.extend_from_slice(&id.0.to_be_bytes());
             }
-            Change::Replace { leave, join } => {
+            Change::Replace { leave: id, join: key } | Change::Renew { member: id, key } => {
                 out.push(if self.change.renews().is_some() { 4 } else { 3 });
-                out.extend_from_slice(&(leave.0 & !RENEWAL).to_be_bytes());
-                out.extend_from_slice(join.as_bytes());
+                out.extend_from_slice(&id.0.to_be_bytes());
+                out.extend_from_slice(key.as_bytes());
             }
         }
         self.certificate.layout(&mut out);
@@ -175,7 +205,7 @@ impl EpochLink {
             kind @ (3 | 4) => match (reader.replica()?, reader.key("key")?) {
                 (ReplicaId(RENEWAL..), _) => return Err(DecodeError::Unknown(kind)),
                 (leave, join) if kind == 3 => Change::Replace { leave, join },
-                (member, key) => Change::renewal(member, key),
+                (member, key) => Change::Renew { member, key },
             },
             unknown => return Err(DecodeError::Unknown(unknown)),
         };

@@ -111,7 +111,7 @@ impl Rejoin {
             Some(holder) => {
                 Err(ChangeRefusal::KeyTaken { newcomer: self.name.clone(), holder: holder.clone() })
             }
-            None => Ok(Change::renewal(self.id, *vote)),
+            None => Ok(Change::Renew { member: self.id, key: *vote }),
         }
     }
 

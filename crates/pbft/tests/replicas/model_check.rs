@@ -254,7 +254,7 @@ fn with_one_traitor_agreement_holds_across_epochs() {
 /// Member 0 rejoins as process 4, and batch A renews its key. Its old process still runs, as a traitor.
 #[test]
 fn agreement_holds_while_a_member_rejoins_beside_its_old_process() {
-    let change = Some(Change::renewal(id(0), key(4).verifying_key()));
+    let change = Some(Change::Renew { member: id(0), key: key(4).verifying_key() });
     let start = World::new(Case { size: 4, traitors: vec![0], change, asleep: None, view_changes: 1 });
     let lines = |lines: &[&str]| lines.iter().map(ToString::to_string).collect::<Vec<_>>();
 
