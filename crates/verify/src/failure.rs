@@ -13,9 +13,10 @@ use jurat_os::files::{FileError, IoError};
 ///
 /// | what to do | how to tell | variants |
 /// |---|---|---|
-/// | try again, or ask another node | [`may_pass`](Self::may_pass) | `Unreachable`, `BadResponse`, `Incomplete`, `Stale`, `ShorterLog`, and some `Refused` |
-/// | raise an alarm | [`is_alarm`](Self::is_alarm) | `CheckFailed`, `Fork` |
+/// | try again, or ask another node | [`may_pass`](Self::may_pass) | `Unreachable`, `BadResponse`, `Incomplete`, `Stale`, `ShorterLog`, `BadEvidence`, and some `Refused` |
+/// | raise an alarm | [`is_alarm`](Self::is_alarm) | `CheckFailed`, `Fork`, `BadEvidence` |
 /// | ask a person whether it is meant | by the variant | `Changed`, `Withdrawn`, `Private`, `StillTrusted` |
+/// | don't use the files | by the variant | `NotTrusted` |
 /// | fix the input or the machine | none of these | all others |
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
@@ -26,6 +27,13 @@ pub enum Failure {
     /// Two checkpoints or two histories of the council conflict, although both are signed. Keep both as evidence.
     #[error("{0}")]
     Fork(String),
+    /// A source has given a false proof or a conflicting history in a step that only prepared the call. The call has no answer,
+    /// and another node may give one.
+    #[error("{0}")]
+    BadEvidence(String),
+    /// Nothing is forged, but a file is withdrawn or disputed, or no trusted signer vouches for it.
+    #[error("{0}")]
+    NotTrusted(String),
 
     /// A node or a copy of the log can't be reached.
     #[error("{message}")]
@@ -116,8 +124,9 @@ impl Failure {
     pub fn may_pass(&self) -> bool {
         match self {
             #[cfg(feature = "online")]
-            Self::Refused { refusal, .. } => refusal.may_pass(),
+            Self::Refused { refusal, is_indirect, .. } => *is_indirect || refusal.may_pass(),
             Self::Unreachable { .. }
+            | Self::BadEvidence(_)
             | Self::BadResponse(_)
             | Self::Incomplete(_)
             | Self::Stale(_)
@@ -129,7 +138,7 @@ impl Failure {
     /// Returns true if somebody may have forged or altered something.
     #[must_use]
     pub const fn is_alarm(&self) -> bool {
-        matches!(self, Self::CheckFailed(_) | Self::Fork(_))
+        matches!(self, Self::CheckFailed(_) | Self::Fork(_) | Self::BadEvidence(_))
     }
 
     /// Returns true if the call has got a definite no. The command then exits with 1.
@@ -137,14 +146,17 @@ impl Failure {
     pub fn is_negative(&self) -> bool {
         match self {
             #[cfg(feature = "online")]
-            Self::Refused { refusal, is_indirect, .. } => !(*is_indirect || refusal.may_pass()),
-            Self::Changed(_)
+            Self::Refused { .. } => !self.may_pass(),
+            Self::CheckFailed(_)
+            | Self::Fork(_)
+            | Self::NotTrusted(_)
+            | Self::Changed(_)
             | Self::Withdrawn(_)
             | Self::Private(_)
             | Self::StillTrusted(_)
             | Self::Malformed(_)
             | Self::Rejected(_) => true,
-            _ => self.is_alarm(),
+            _ => false,
         }
     }
 
@@ -171,6 +183,8 @@ impl Failure {
             | Self::ShorterLog { message, .. }
             | Self::CheckFailed(message)
             | Self::Fork(message)
+            | Self::BadEvidence(message)
+            | Self::NotTrusted(message)
             | Self::Malformed(message)
             | Self::Rejected(message)
             | Self::Changed(message)
@@ -229,6 +243,7 @@ impl Failure {
         match self {
             #[cfg(feature = "online")]
             Self::Refused { refusal, message, .. } => Self::Refused { refusal, is_indirect: true, message },
+            Self::CheckFailed(message) | Self::Fork(message) => Self::BadEvidence(message),
             failure if failure.is_inconclusive() => failure,
             failure => Self::incomplete(failure),
         }
@@ -251,6 +266,8 @@ impl Failure {
             | Self::ShorterLog { message, .. }
             | Self::CheckFailed(message)
             | Self::Fork(message)
+            | Self::BadEvidence(message)
+            | Self::NotTrusted(message)
             | Self::Malformed(message)
             | Self::Rejected(message)
             | Self::Changed(message)
@@ -323,5 +340,19 @@ impl From<KeyFileIoError> for Failure {
             }
             _ => Self::Local(message),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_forgery_in_a_preparing_step_stays_an_alarm() {
+        for forgery in [Failure::CheckFailed, Failure::Fork] {
+            let failure = forgery("false".into()).into_inconclusive();
+            assert!(failure.is_alarm() && failure.is_inconclusive() && failure.may_pass(), "{failure:?}");
+        }
+        assert!(!Failure::Rejected("no".into()).into_inconclusive().is_alarm());
     }
 }

@@ -10,7 +10,7 @@ use jurat_log::{
     SubjectRoot, Tree, UnixMillis, UnixSeconds,
 };
 use jurat_tests::Attestor;
-use jurat_verify::{Anchor, Failure, Tally, Verifier};
+use jurat_verify::{Anchor, Failure, Outcome, Tally, Verifier};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -151,6 +151,10 @@ impl Fixture {
         let verdict = verifier.verify_path(self.dir().join("file")).unwrap();
         let mut tally = Tally::default();
         tally.count(&verdict);
+        assert_eq!(
+            tally.result().is_err_and(|failure| failure.is_alarm()),
+            verdict.outcome() == Outcome::Invalid
+        );
         let [report] = verdict.reports().try_into().unwrap();
         (tally.result(), serde_json::to_value(report).unwrap())
     }
@@ -166,7 +170,7 @@ impl Fixture {
     #[track_caller]
     pub(crate) fn assert_fails(&self, what: &str, check: &str, receipt: &str, policy: &str) -> String {
         let (result, verdict) = self.verify(receipt, policy);
-        assert!(matches!(result, Err(Failure::CheckFailed(_))), "{what}: {verdict}");
+        assert!(matches!(result, Err(Failure::CheckFailed(_) | Failure::NotTrusted(_))), "{what}: {verdict}");
         assert_eq!(
             (&verdict["valid"], &verdict["failed"]),
             (&json!(false), &json!(check)),

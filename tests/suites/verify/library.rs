@@ -48,7 +48,7 @@ fn a_tree_has_a_verdict_for_each_file_and_a_tally_sums_them_up() {
         let (outcomes, result) = verify(tally);
         assert!(
             outcomes == [Outcome::Trusted, Outcome::Disputed]
-                && matches!(result, Err(Failure::CheckFailed(_)))
+                && matches!(result, Err(Failure::NotTrusted(_)))
         );
     }
 

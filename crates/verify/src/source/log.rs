@@ -138,7 +138,7 @@ impl Verifier {
         let (Ok(known), Some(source)) = (&earlier.lookup, &earlier.source) else { return Ok(None) };
         let later = self.ask_shared(source.clone());
         if let Some(conflict) = later.conflict() {
-            return Err(conflict.clone());
+            return Err(conflict.clone().into_inconclusive());
         }
         let Ok(lookup) = &later.lookup else { return Ok(None) };
         match lookup.has_in_history(&known.log.checkpoint) {

@@ -17,6 +17,8 @@ pub struct Tally {
     refused: usize,
     /// The number of those that are unchecked.
     unchecked: usize,
+    /// True if one of those has changed, or has forged evidence.
+    has_invalid: bool,
 }
 
 impl Tally {
@@ -43,6 +45,7 @@ impl Tally {
         self.files += 1;
         self.refused += 1;
         self.unchecked += usize::from(outcome == Outcome::Unchecked);
+        self.has_invalid |= outcome == Outcome::Invalid;
     }
 
     /// The number of files that don't pass.
@@ -50,22 +53,22 @@ impl Tally {
         self.refused
     }
 
-    /// Returns [`Failure::CheckFailed`] if a file is refused. Otherwise it returns [`Failure::Incomplete`] if one can't be
-    /// checked, and [`Failure::NotFound`] if there was none.
+    /// Returns [`Failure::CheckFailed`] if a file is invalid, or else [`Failure::NotTrusted`] if one is refused. Otherwise it
+    /// returns [`Failure::Incomplete`] if one can't be checked, and [`Failure::NotFound`] if there was none.
     pub fn result(&self) -> Result<(), Failure> {
         let some = |count: usize| match self.files {
             1 => "the file".to_owned(),
             files => format!("{count} of {files} files"),
         };
+        let refusal = if self.has_invalid { Failure::CheckFailed } else { Failure::NotTrusted };
         match (self.refused - self.unchecked, self.unchecked) {
             _ if self.files == 0 => Err(Failure::NotFound("there is no file to check".into())),
             (0, 0) => Ok(()),
             (0, unchecked) => Err(Failure::Incomplete(format!("{} can't be checked", some(unchecked)))),
-            (bad, 0) => Err(Failure::CheckFailed(format!("{} failed the check", some(bad)))),
-            (bad, unchecked) => Err(Failure::CheckFailed(format!(
-                "{} failed the check, and {unchecked} can't be checked",
-                some(bad)
-            ))),
+            (bad, 0) => Err(refusal(format!("{} failed the check", some(bad)))),
+            (bad, unchecked) => {
+                Err(refusal(format!("{} failed the check, and {unchecked} can't be checked", some(bad))))
+            }
         }
     }
 }
