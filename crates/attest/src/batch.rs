@@ -166,7 +166,8 @@ impl<'a> Batch<'a> {
         self.pause.clone()
     }
 
-    /// Has the statements logged, and saves their receipts. After a failure, the same batch can be submitted again.
+    /// Has the statements logged, and saves their receipts. After a failure, submit a new batch of the same files:
+    /// nothing is logged twice.
     pub fn submit(self, council: &Council) -> Result<(), Failure> {
         self.submit_if(council, |_| Ok(()))
     }

@@ -57,7 +57,7 @@ impl Usage {
 #[derive(Debug)]
 pub(crate) struct Terms {
     pub(crate) payers: QuotaAccounts,
-    /// QuotaAccounts whose entries are not ordered for the rest of the day.
+    /// The accounts whose entries are not ordered for the rest of the day.
     pub(crate) spent: BTreeSet<QuotaAccount>,
 }
 

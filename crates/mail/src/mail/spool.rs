@@ -32,8 +32,6 @@ pub(super) struct Spool {
     /// The letter and the reason that each possible report of a loss stands for.
     loss_marks: BTreeMap<Digest, (Digest, LossReason)>,
     shares: Shares,
-    /// The highest sequence of each present or former member's letters since the start.
-    newest: BTreeMap<[u8; 32], u64>,
 }
 
 impl Spool {
@@ -43,8 +41,6 @@ impl Spool {
     }
 
     fn insert(&mut self, id: Digest, letter: Spooled) {
-        let newest = self.newest.entry(letter.author).or_default();
-        *newest = letter.sequence.max(*newest);
         self.shares.add(letter.author, letter.bytes.len());
         self.loss_marks.extend(LossReason::TOLD.map(|reason| (reason.mark(&id), (id, reason))));
         self.letters.insert(id, letter);
