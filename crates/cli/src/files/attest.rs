@@ -387,11 +387,3 @@ fn revival_in(warning: &Warning, arguments: &Arguments) -> Option<String> {
         _ => None,
     }
 }
-
-/// Writes a receipt of any kind of entry to a place that the user named, and says where an earlier one went.
-pub(crate) fn write_receipt(path: &Path, receipt: &str, output: Output) -> Result<(), Failure> {
-    if let Some(aside) = jurat_attest::receipts::write_receipt(path, receipt)? {
-        files::tell_aside(path, &aside, output);
-    }
-    Ok(())
-}

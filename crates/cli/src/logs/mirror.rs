@@ -28,8 +28,8 @@ use tokio::sync::watch;
 
 use crate::{
     Failure,
-    node::run,
     shared::{history::TypedNetwork, node_dir::NodeDir, output::Output, signers},
+    shared::{logging, signals},
 };
 
 /// Keep verified copies of other logs, and serve them
@@ -225,7 +225,7 @@ pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
             Ok(())
         }
         Command::Sync(arguments) => sync(arguments, output),
-        Command::Serve(arguments) => run::with_log_queue(|| serve(arguments)),
+        Command::Serve(arguments) => logging::with_log_queue(|| serve(arguments)),
     }
 }
 
@@ -384,7 +384,7 @@ struct Synced<'a> {
 }
 
 fn sync(arguments: &SyncArguments, output: Output) -> Result<(), Failure> {
-    run::start_logging(&LogConfig { level: "error".into(), ..LogConfig::default() }, &arguments.dir)?;
+    logging::start_logging(&LogConfig { level: "error".into(), ..LogConfig::default() }, &arguments.dir)?;
     let config = MirrorConfig { timeout: arguments.timeout, ..MirrorConfig::default() };
     let outgoing = arguments.outgoing.client(&arguments.dir, &config)?;
     let root = known_root(&arguments.dir)?;
@@ -421,7 +421,7 @@ fn serve(arguments: &ServeArguments) -> Result<(), Failure> {
         let message = "this is the directory of a node, which serves its copies itself: 'jurat run'";
         return Err(Failure::Usage(message.into()));
     }
-    run::start_logging(
+    logging::start_logging(
         &LogConfig { level: arguments.log_level.clone(), ..LogConfig::default() },
         &arguments.dir,
     )?;
@@ -430,7 +430,7 @@ fn serve(arguments: &ServeArguments) -> Result<(), Failure> {
     let root = root(&arguments.dir)?;
     crate::runtime()?.block_on(async {
         let (stop, stopped) = watch::channel(false);
-        let signals = tokio::spawn(run::wait_for_stop(stop, arguments.stop_with_stdin));
+        let signals = tokio::spawn(signals::wait_for_stop(stop, arguments.stop_with_stdin));
         let served = jurat_server::serve_mirrors(
             root,
             &config,

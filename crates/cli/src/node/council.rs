@@ -4,7 +4,7 @@ mod accept;
 mod addresses;
 mod agreement;
 mod cancel;
-mod change_file;
+mod change_text;
 mod correction;
 mod federation_name;
 mod former_data;
@@ -33,8 +33,6 @@ mod work;
 use clap::Subcommand;
 
 pub(crate) use addresses::Addresses;
-pub(crate) use change_file::read_request;
-pub(crate) use invitation::invited;
 pub(crate) use new::{Founded, FoundedMember, found_alone, found_at, ports};
 pub(crate) use rejoin::rehearsal::{Rehearsal, rehearse};
 pub(crate) use setup::steps_after_backup;

@@ -24,10 +24,9 @@ use crate::{
     Failure,
     node::{
         council::{self, Founded},
-        run::{check_system, interrupted},
-        status,
+        run::check_system,
     },
-    shared::{client::Client, history::read_history, output::Output},
+    shared::{client::Client, history::read_history, output::Output, signals::interrupted, status},
 };
 use jurat_client::Request;
 use jurat_text::names;

@@ -1,9 +1,6 @@
 //! `jurat run`
 
-mod logging;
-
 use std::{
-    io::{self, Read},
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -16,19 +13,20 @@ use jurat_server::{Loss, Role, RunError, Startup};
 use jurat_text::names;
 use tokio::{
     runtime::{Builder, Runtime},
-    sync::{oneshot, watch},
+    sync::watch,
 };
 
-pub(crate) use self::logging::{log_filter, start_logging, with_log_queue};
 use crate::{
     Failure,
     node::init::steps::credential_command,
     shared::{
         advice,
         keys::passphrase::PassphraseArguments,
+        logging::{start_logging, with_log_queue},
         node_data::{denied_access, hidden_damage, other_owner},
         node_dir::{NodeDir, Overrides},
         output::Output,
+        signals::wait_for_stop,
     },
 };
 
@@ -193,68 +191,4 @@ fn until_stopped<F: Future<Output = Result<(), jurat_server::RunError>>>(
         signals.abort();
         outcome.map_err(Failure::local)
     })
-}
-
-pub(crate) fn wait_for_stop(stop: watch::Sender<bool>, with_stdin: bool) -> impl Future<Output = ()> {
-    // The node may answer requests before the task of this future first runs.
-    let interrupted = interrupted();
-    #[cfg(unix)]
-    ignore_hangups();
-    async move {
-        tokio::select! {
-            () = interrupted => {}
-            () = stdin_ends(), if with_stdin => {}
-        }
-        let _ = stop.send(true);
-    }
-}
-
-/// Survives SIGHUP, which operators and logrotate send out of habit. systemd takes death by it for a clean stop, and
-/// would not restart the node.
-#[cfg(unix)]
-fn ignore_hangups() {
-    use tokio::signal::unix::{SignalKind, signal};
-    let Ok(mut hangups) = signal(SignalKind::hangup()) else { return };
-    tokio::spawn(async move {
-        while hangups.recv().await.is_some() {
-            tracing::info!("SIGHUP is ignored: restart the process to apply a new configuration");
-        }
-    });
-}
-
-/// Waits for SIGTERM or SIGINT. They are caught from this call on, not only once the future is awaited.
-#[cfg(unix)]
-pub(crate) fn interrupted() -> impl Future<Output = ()> {
-    use tokio::signal::unix::{SignalKind, signal};
-    let signals = (signal(SignalKind::terminate()), signal(SignalKind::interrupt()));
-    async move {
-        let (Ok(mut term), Ok(mut int)) = signals else {
-            // Without handlers the default applies: the process ends at once.
-            return std::future::pending().await;
-        };
-        tokio::select! {
-            _ = term.recv() => {}
-            _ = int.recv() => {}
-        }
-    }
-}
-
-/// Waits for Ctrl-C.
-#[cfg(not(unix))]
-pub(crate) async fn interrupted() {
-    if tokio::signal::ctrl_c().await.is_err() {
-        std::future::pending::<()>().await;
-    }
-}
-
-/// Waits for the end of standard input, on a thread of its own: tokio can't give up reading it, so the process
-/// would outlive the node that a signal stopped.
-async fn stdin_ends() {
-    let (ended, end) = oneshot::channel();
-    std::thread::spawn(move || {
-        let mut bytes = [0; 64];
-        while matches!(io::stdin().read(&mut bytes), Ok(read) if read > 0) {}
-        let _ = ended.send(());
-    });
-    let _ = end.await;
 }

@@ -15,7 +15,7 @@ use jurat_text::{Message, printable};
 
 use crate::{
     Failure,
-    shared::{advice, client::Client, context::Context, node_dir::NodeDir, output::Output},
+    shared::{advice, client::Client, context::Context, node_dir::NodeDir, output::Output, status::fetch},
 };
 
 /// Show the state of a node and its council
@@ -76,13 +76,6 @@ fn url_of(place: &Path) -> Result<String, Failure> {
         return Ok(place.to_string_lossy().into_owned());
     }
     Ok(NodeDir::in_force(place)?.url())
-}
-
-/// Fetches a node's status.
-pub(crate) async fn fetch(client: &Client) -> Result<Status, Failure> {
-    let body = client.get("/status").await?;
-    serde_json::from_slice(&body)
-        .map_err(|error| Failure::BadResponse(format!("the node's status makes no sense: {error}")))
 }
 
 /// Returns a node's list of problems.

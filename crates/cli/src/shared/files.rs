@@ -46,6 +46,14 @@ pub(crate) fn tell_aside(path: &Path, aside: &Path, output: Output) {
     output.complain(&format!("what was in {} is now in {}", path.display(), aside.display()));
 }
 
+/// Writes a receipt of any kind of entry to a place that the user named, and says where an earlier one went.
+pub(crate) fn write_receipt(path: &Path, receipt: &str, output: Output) -> Result<(), Failure> {
+    if let Some(aside) = jurat_attest::receipts::write_receipt(path, receipt)? {
+        tell_aside(path, &aside, output);
+    }
+    Ok(())
+}
+
 /// Reads a policy that Jurat wrote. A file that the user names goes through [`crate::shared::signers::read`].
 pub(crate) fn read_policy(path: &Path) -> Result<Policy, Failure> {
     let content = read_bounded(path, jurat_log::MAX_POLICY_BYTES, "policy")?;

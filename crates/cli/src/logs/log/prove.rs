@@ -9,9 +9,9 @@ use serde::Serialize;
 
 use crate::{
     Failure,
-    files::attest::write_receipt,
     shared::{
         context::Context,
+        files::write_receipt,
         log_source::{CheckedLogArguments, prove_failure},
         output::Output,
     },

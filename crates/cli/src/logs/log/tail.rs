@@ -337,7 +337,7 @@ pub(crate) fn shown(index: u64, bytes: &[u8], entry: &Entry) -> Result<EntryJson
         }
         Entry::CouncilChange(change) => {
             let change = CouncilChange::decode(change.as_bytes())?;
-            let invited = crate::node::council::invited(&change);
+            let invited = crate::shared::change_file::invited(&change);
             let joins =
                 change.change().joins().filter(|_| invited.is_empty()).map(|node| node.name.to_string());
             let leaves = change.change().leaves().map(|id| id.0);

@@ -18,7 +18,7 @@ use serde::Serialize;
 
 use crate::{
     Failure,
-    node::{backup::write_withheld, status},
+    node::backup::write_withheld,
     shared::{
         advice,
         client::Client,
@@ -27,6 +27,7 @@ use crate::{
         node_dir::NodeDir,
         output::Output,
         remains::kept_history,
+        status,
     },
 };
 

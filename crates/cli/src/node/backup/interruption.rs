@@ -21,7 +21,7 @@ impl Interruption {
             runtime.spawn(std::future::pending())
         } else {
             let _inside = runtime.enter();
-            let interrupted = crate::node::run::interrupted();
+            let interrupted = crate::shared::signals::interrupted();
             let hung_up = hung_up_or_quit();
             runtime.spawn(async {
                 tokio::select! {

@@ -2,7 +2,8 @@
 
 use std::{net::SocketAddr, path::Path};
 
-use super::{change_file, member_file, typed_places::Places};
+use super::{member_file, typed_places::Places};
+use crate::shared::change_file;
 use crate::shared::node_dir::NodeDir;
 
 /// A member's own addresses, as the others know them.

@@ -14,13 +14,13 @@ use serde::Serialize;
 
 use crate::{
     Failure,
-    node::status,
     shared::{
         client::Client,
         files,
         node_dir::{NodeDir, local_url},
         output::Output,
         remains::kept_history,
+        status,
     },
 };
 

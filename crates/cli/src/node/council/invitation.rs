@@ -14,11 +14,10 @@ use jurat_pbft::{ChangeError, CouncilError};
 use jurat_server::{CallOff, registration_of};
 use jurat_text::{Command, names};
 
-use super::{change_file, federation_name};
+use super::federation_name;
 use crate::{
     Failure,
-    node::status,
-    shared::{advice, client::Client, output::Output},
+    shared::{advice, change_file, client::Client, output::Output, status},
 };
 
 /// Number of newcomers in an invitation.
@@ -33,14 +32,6 @@ const QUIET: Duration = Duration::from_secs(1);
 pub(super) const THREE_AT_ONCE: &str = "a solo log takes three newcomers at once, since a council of two or three would \
     stop if one left: its operator signs their requests together, with 'jurat council sign A.change B.change C.change \
     DIR'; docs/growing.md";
-
-/// Returns the names of an invitation's newcomers, or none for any other change.
-pub(crate) fn invited(change: &CouncilChange) -> Vec<String> {
-    if change.invited_at().is_none() {
-        return Vec::new();
-    }
-    change.newcomers().map(|newcomer| newcomer.name.to_string()).collect()
-}
 
 /// Returns true for a single request to join a solo log.
 pub(super) fn needs_companions(change: &CouncilChange, history: &CouncilHistory) -> bool {

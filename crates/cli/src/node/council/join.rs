@@ -20,7 +20,7 @@ use zeroize::Zeroizing;
 
 use super::{
     addresses::{Addresses, ChosenListeners},
-    change_file,
+    change_text,
     correction::misnamed_writer,
     federation_name, invitation, leave, new,
     node_files::{
@@ -35,6 +35,7 @@ use crate::{
     Failure,
     node::init::steps,
     registry::operation::client_of,
+    shared::change_file,
     shared::{
         client::Client,
         context::Context,
@@ -219,7 +220,7 @@ pub(super) fn request(
     files::write_whole(&NodeDir::as_written(dir)?.config.council, history.to_json().as_bytes())?;
     change_file::write_request(&path, &history, &change, output)?;
     invitation::warn_of_witnesses(&change, &history, output);
-    change_file::warn_of_lost_seat(&change, &history, output);
+    change_text::warn_of_lost_seat(&change, &history, output);
     let progress =
         succession.map(|(given, former)| take_over(arguments, given, &seed, former, &history, output));
     let progress = progress.transpose()?.unwrap_or_default();
@@ -238,7 +239,7 @@ pub(super) fn request(
     output.result(&requested, || {
         let next =
             left.as_deref().map_or_else(|| next_steps(arguments, &path, &change, &history), steps::describe);
-        format!("{}\n{next}", change_file::describe(&change, &history))
+        format!("{}\n{next}", change_text::describe(&change, &history))
     });
 
     match succession {

@@ -10,9 +10,10 @@ use jurat_server::RETRACTION;
 use jurat_text::names;
 use serde::Serialize;
 
-use super::change_file;
+use super::change_text;
 use crate::{
     Failure,
+    shared::change_file,
     shared::{history::read_history, output::Output},
 };
 
@@ -61,7 +62,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         })
     })?;
     change_file::write_request(&arguments.out, &history, &change, output)?;
-    change_file::warn_of_lost_seat(&change, &history, output);
+    change_text::warn_of_lost_seat(&change, &history, output);
     let requested = Requested {
         change: arguments.out.clone(),
         epoch: epoch.0,
@@ -72,7 +73,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         format!(
             "{}\nrequest: {}\n{} to sign it, each with:{}\n\
              for the operator of {}: once you have left, your node keeps serving what it has, but gets no later entries, so {RETRACTION}",
-            change_file::describe(&change, &history),
+            change_text::describe(&change, &history),
             names::shown(&arguments.out),
             counts::counted(history.council().quorum(), "member has", "members have"),
             super::sign::command(&arguments.out).line(),

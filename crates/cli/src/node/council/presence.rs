@@ -10,8 +10,7 @@ use tokio::{task::JoinSet, time::sleep};
 
 use crate::{
     Failure,
-    node::status,
-    shared::{client::Client, files, node_dir::local_url},
+    shared::{client::Client, files, node_dir::local_url, status},
 };
 
 /// Time limit for a node's status.

@@ -10,6 +10,7 @@ use serde::Serialize;
 
 use crate::{
     Failure,
+    shared::change_file,
     shared::{
         context::Context,
         history::{
@@ -151,7 +152,7 @@ fn shown(history: &CouncilHistory) -> CouncilJson {
                 ..members_of(epoch)
             };
         }
-        let invited = super::invited(&step.change);
+        let invited = change_file::invited(&step.change);
         let joined = joined.filter(|_| invited.is_empty());
         ShownEpoch { epoch: epoch.0, from_size, joined, invited, left, proposal, ..members_of(epoch) }
     });

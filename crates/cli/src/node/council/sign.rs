@@ -11,9 +11,10 @@ use jurat_crypto::SecretKey;
 use jurat_text::{Command, names};
 use serde::Serialize;
 
-use super::{change_file, invitation};
+use super::{change_text, invitation};
 use crate::{
     Failure,
+    shared::change_file,
     shared::{
         history::read_history,
         keys::passphrase::PassphraseArguments,
@@ -97,9 +98,9 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         )));
     };
     change.check_request(&history).map_err(|refusal| Failure::Rejected(refusal.to_string()))?;
-    output.say(&change_file::describe(&change, &history));
+    output.say(&change_text::describe(&change, &history));
     invitation::warn_of_witnesses(&change, &history, output);
-    change_file::warn_of_lost_seat(&change, &history, output);
+    change_text::warn_of_lost_seat(&change, &history, output);
     change.sign(id, &vote, genesis.network());
     if further.is_empty() {
         change_file::write(&arguments.change, &history, &change)?;
@@ -109,7 +110,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         }
     }
 
-    let (signed_by, missing) = change_file::support(&change, &history);
+    let (signed_by, missing) = change_text::support(&change, &history);
     let quorum = history.council().quorum();
     let signed = SignaturesJson { change: arguments.change.clone(), signed_by, missing, quorum };
     output.result(&signed, || {

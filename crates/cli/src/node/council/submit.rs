@@ -17,12 +17,12 @@ use jurat_crypto::VerifyingKey;
 use jurat_text::{Command, printable};
 use jurat_trust::RulesVersion;
 
-use super::{change_file, invitation, show, succession, wait::Wait};
+use super::{change_text, invitation, show, succession, wait::Wait};
 use crate::{
     Failure,
-    node::status,
     shared::{
         advice::for_url,
+        change_file,
         client::Client,
         confirmation::confirm,
         context::Context,
@@ -30,6 +30,7 @@ use crate::{
         node_dir::NodeDir,
         output::Output,
         registry::{self, TypedProposal},
+        status,
     },
 };
 
@@ -148,7 +149,7 @@ async fn review(
              fault until it has caught up"
         ));
     }
-    confirm(&change_file::describe(change, history))
+    confirm(&change_text::describe(change, history))
 }
 
 /// Returns the role of the node at a URL, or `None` if it doesn't respond.
@@ -350,7 +351,7 @@ fn is_executed(change: &CouncilChange, history: &CouncilHistory) -> Result<bool,
 fn refused(refusal: &ChangeRefusal, change: &CouncilChange, history: &CouncilHistory) -> Failure {
     match refusal {
         ChangeRefusal::TooFew { .. } => {
-            let (_, missing) = change_file::support(change, history);
+            let (_, missing) = change_text::support(change, history);
             Failure::Rejected(format!("{refusal}; not yet signed by {}", missing.join(", ")))
         }
         _ => Failure::Rejected(refusal.to_string()),

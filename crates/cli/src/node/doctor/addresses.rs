@@ -13,8 +13,8 @@ use super::{
     checks::{PATIENCE, reach},
 };
 use crate::{
-    node::{council::Addresses, status},
-    shared::{client::Client, node_dir::NodeDir},
+    node::council::Addresses,
+    shared::{client::Client, node_dir::NodeDir, status},
 };
 
 /// Returns the findings about a running member of a council, or a newcomer to one.

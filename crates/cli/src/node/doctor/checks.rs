@@ -49,7 +49,7 @@ pub(super) fn all(node: &NodeDir, passphrase: Option<&[u8]>) -> Result<Vec<Findi
     if let Err(error) = Outgoing::new(&config.outgoing.of_client(), PATIENCE) {
         findings.push(Finding::wrong("outgoing", error.to_string(), "correct [outgoing] in node.toml"));
     }
-    if let Err(failure) = crate::node::run::log_filter(&config.log.level) {
+    if let Err(failure) = crate::shared::logging::log_filter(&config.log.level) {
         findings.push(Finding::wrong("configuration", failure.message(), "correct log.level in node.toml"));
     }
     let (found, history) = data(node, passphrase, status.is_some());
@@ -98,7 +98,7 @@ struct Running {
 fn ask_node(config: &Config) -> Result<Option<Running>, Failure> {
     let client = Client::new(&format!("http://{}", config.http.listen), PATIENCE)?;
     crate::runtime()?.block_on(async {
-        let Ok(status) = status::fetch(&client).await else { return Ok(None) };
+        let Ok(status) = crate::shared::status::fetch(&client).await else { return Ok(None) };
         let problems = status::problems(&status);
         let history = fetch_history(&client).await.ok();
         let writers = status::writers(&client, &status).await;

@@ -32,11 +32,11 @@ use super::{
 };
 use crate::{
     Failure,
-    files::attest::write_receipt,
     registry::{bars, payload},
     shared::{
         client::{Client, LoggedReceipt},
         context::Context,
+        files::write_receipt,
         history::{fetch_history, read_history},
         keys::{key_names::hex, passphrase::PassphraseArguments, signer},
         output::Output,

@@ -16,10 +16,9 @@ use jurat_trust::{Act, Operation};
 use super::{file::OperationFile, obstacle::last_sequence};
 use crate::{
     Failure,
-    node::status,
     shared::{
         client::Client, context::Context, files::directory_of, node_dir::NodeDir, output::Output,
-        registry::OpenRegistry,
+        registry::OpenRegistry, status,
     },
 };
 

@@ -9,13 +9,13 @@ use jurat_trust::{FederationId, KeyRole, RulesVersion, Status};
 use super::create::Arguments;
 use crate::{
     Failure,
-    node::status,
     registry::operation::{AskArguments, history_of},
     shared::{
         client::Client,
         context::Context,
         output::Output,
         registry::{OpenRegistry, ask_node, seats_without_vote},
+        status,
     },
 };
 

@@ -20,12 +20,12 @@ use super::{
 };
 use crate::{
     Failure,
-    node::council::read_request,
     registry::{
         operation::{AskArguments, ask_with_requests},
         payload,
     },
     shared::{
+        change_file::read_request,
         context::Context,
         files,
         operation_arguments::{By, federation_id, now, public_key, team_id, time},

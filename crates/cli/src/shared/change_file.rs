@@ -4,13 +4,9 @@
 use std::path::Path;
 
 use data_encoding::BASE64;
-use jurat_api::counts;
 use jurat_council::{CouncilChange, CouncilHistory, MembershipChange, Newcomer};
-use jurat_pbft::ReplicaId;
-use jurat_trust::FederationId;
 use serde::{Deserialize, Serialize};
 
-use super::invitation;
 use crate::{
     Failure,
     shared::{files, output::Output},
@@ -61,12 +57,12 @@ impl Document {
 }
 
 /// Reads a change and checks that it is for the network of this history.
-pub(super) fn read(path: &Path, history: &CouncilHistory) -> Result<CouncilChange, Failure> {
+pub(crate) fn read(path: &Path, history: &CouncilHistory) -> Result<CouncilChange, Failure> {
     read_for(path, history).map(|content| content.request)
 }
 
 /// Like [`read`], but prefers the invitation that has taken up the request.
-pub(super) fn read_signed(path: &Path, history: &CouncilHistory) -> Result<CouncilChange, Failure> {
+pub(crate) fn read_signed(path: &Path, history: &CouncilHistory) -> Result<CouncilChange, Failure> {
     read_for(path, history).map(|content| content.invitation.unwrap_or(content.request))
 }
 
@@ -116,12 +112,12 @@ fn read_any(path: &Path) -> Result<Content, Failure> {
     Ok(Content { network: document.network, request, invitation })
 }
 
-pub(super) fn write(path: &Path, history: &CouncilHistory, change: &CouncilChange) -> Result<(), Failure> {
+pub(crate) fn write(path: &Path, history: &CouncilHistory, change: &CouncilChange) -> Result<(), Failure> {
     write_document(path, &Document::new(history.genesis().network().to_string(), change, None))
 }
 
 /// Writes a newcomer's request, with the invitation that has taken it up.
-pub(super) fn write_invited(
+pub(crate) fn write_invited(
     path: &Path,
     history: &CouncilHistory,
     newcomer: &Newcomer,
@@ -138,7 +134,7 @@ fn write_document(path: &Path, document: &Document) -> Result<(), Failure> {
 
 /// Writes a new request. If the file has the same request, the signatures in it are kept; another request is
 /// set aside.
-pub(super) fn write_request(
+pub(crate) fn write_request(
     path: &Path,
     history: &CouncilHistory,
     change: &CouncilChange,
@@ -155,64 +151,10 @@ pub(super) fn write_request(
     write(path, history, &change)
 }
 
-/// Describes the change in words.
-pub(super) fn describe(change: &CouncilChange, history: &CouncilHistory) -> String {
-    let (genesis, council, epoch) = (history.genesis(), history.council(), change.epoch());
-    let log = format!("the council of {}, network {}", genesis.origin(), genesis.network());
-    let name = |id: ReplicaId| {
-        history.seat(id).map_or_else(|| format!("replica {id}"), |seat| seat.member.name.to_string())
-    };
-    let (joins, leaves) = (change.change().joins(), change.change().leaves().map(name));
-    let invited = invitation::invited(change);
-    let what = match (joins, &leaves) {
-        _ if !invited.is_empty() => format!("{} join {log}", invited.join(", ")),
-        (Some(newcomer), Some(leaves)) if newcomer.name.as_str() == leaves => {
-            format!("{leaves} gets NEW KEYS in {log}")
-        }
-        (Some(newcomer), Some(leaves)) => format!("{} takes the place of {leaves} in {log}", newcomer.name),
-        (Some(newcomer), None) => format!("{} joins {log}", newcomer.name),
-        (None, leaves) => format!("{} leaves {log}", leaves.as_deref().unwrap_or("nobody")),
-    };
-    let who = change.newcomers().map(|newcomer| {
-        let (peer, http, keys) = (&newcomer.peer, &newcomer.http, keys(newcomer, history));
-        format!("  linked at  {peer}\n  serves     {http}\n{keys}")
-    });
-    let who = who.collect::<Vec<_>>().join("\n");
-    let members = if invitation::needs_companions(change, history) {
-        invitation::NEWCOMERS + 1
-    } else {
-        (council.size() + change.newcomers().count()).saturating_sub(usize::from(leaves.is_some()))
-    };
-    format!(
-        "{what}, when epoch {epoch} ends\n{who}  the council then has {}",
-        counts::counted(members, "member", "members")
-    )
-}
-
-/// Warns that a seat makes a federation known to readers only while it lasts.
-pub(super) fn warn_of_lost_seat(change: &CouncilChange, history: &CouncilHistory, output: Output) {
-    let leaving = change.change().leaves().and_then(|id| history.seat(id));
-    let Some(seat) = leaving.filter(|_| change.kept_name(history).is_none()) else { return };
-    let federation = format!("the federation of {}", seat.member.name);
-    // A history shows only the federations of founders.
-    let first = history.genesis().registry().ok();
-    let holder = first.as_ref().and_then(|registry| registry.seat_holder(&seat.member.link.key().into()));
-    let id = holder.map_or("FEDERATION", FederationId::as_str);
-    output.complain(&crate::shared::seats::lost_seat_warning(&federation, id));
-}
-
-fn keys(newcomer: &Newcomer, history: &CouncilHistory) -> String {
-    let Ok(member) = newcomer.member(history.genesis().origin()) else { return String::new() };
-    [("link", &member.link), ("vote", &member.vote), ("log", &member.log), ("cosign", &member.cosign)]
-        .map(|(key_use, vkey)| format!("  {key_use:<9}  {vkey}\n"))
-        .concat()
-}
-
-/// Returns the names of the members that have signed, and of those that have not.
-pub(super) fn support(change: &CouncilChange, history: &CouncilHistory) -> (Vec<String>, Vec<String>) {
-    let (signed, missing) = change.support(history);
-    let names = |ids: Vec<_>| {
-        ids.into_iter().filter_map(|id| history.seat(id)).map(|seat| seat.member.name.to_string()).collect()
-    };
-    (names(signed), names(missing))
+/// Returns the names of an invitation's newcomers, or none for any other change.
+pub(crate) fn invited(change: &CouncilChange) -> Vec<String> {
+    if change.invited_at().is_none() {
+        return Vec::new();
+    }
+    change.newcomers().map(|newcomer| newcomer.name.to_string()).collect()
 }
