@@ -3,9 +3,11 @@
 #![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 
 mod batches;
+pub mod checksums;
 mod comparison;
 mod examination;
 mod former_data;
+mod node_files;
 mod publisher;
 mod restore;
 mod salvage;
@@ -13,13 +15,16 @@ mod salvage;
 pub use batches::{BatchFile, published_batches, read_batches};
 pub use examination::{check_start, examine, examine_if_outdated};
 pub use former_data::{check_former_data, check_latest_data};
+pub use node_files::{
+    MAX_FILE_BYTES, NodeFileError, read_small, read_withheld, withhold_also, write_backup_record,
+};
 pub use publisher::{
     BETTER_STORES, BucketReader, BucketTrial, CopyAccessError, CopyReport, Place, PlaceError, Progress,
     Publisher, RollbackCheck, ServedCheckpoint, WITHHOLDING_CHECK, WITHOUT_CONDITIONS, audit_copy,
 };
 pub use restore::{
-    Backup, Files as LogFiles, HistorySource, LostIndex, NewestHistory, OwnLog, Plan, Published, ReadFailure,
-    RebuiltIndex, Rehearsal, Remains, Restoration, RestoreError, RestoreLoss, SoloNode, UsedCopy, Warn,
-    rehearse,
+    Backup, Files as LogFiles, HistorySource, LostIndex, NewestHistory, Operator, OwnLog, Plan, Published,
+    ReadFailure, RebuiltIndex, Rehearsal, Remains, Restoration, RestoreError, RestoreLoss, RestoreOutcome,
+    RestoreRequest, RestoreStop, SoloNode, UsedCopy, Warn, adopt_backup, rehearse, restore,
 };
 pub use salvage::{KeptData, LogCopy, LogEnd, Salvage, VerifiedBatches};

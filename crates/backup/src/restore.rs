@@ -7,7 +7,7 @@
 //!    its losses, or the [reason](RestoreError) why the restore must stop.
 //! 3. [`Remains::restore`] applies the plan to the node's data directory.
 //!
-//! `jurat council rejoin` takes all three steps, and so does the publisher's simulation. A [rehearsal](rehearse) takes
+//! [`restore()`] takes all three steps, for `jurat council rejoin` and the publisher's simulation. A [rehearsal](rehearse) takes
 //! the first two. `jurat log fsck --repair` replaces a [`LostIndex`] by the same plan.
 
 mod dates;
@@ -27,6 +27,7 @@ mod published;
 mod rehearsal;
 mod remains;
 mod restoration;
+mod sequence;
 
 pub use self::{
     error::{ReadFailure, RestoreError},
@@ -38,6 +39,7 @@ pub use self::{
     rehearsal::{Backup, Rehearsal, rehearse},
     remains::Remains,
     restoration::{OwnLog, Restoration, SoloNode, UsedCopy},
+    sequence::{Operator, RestoreOutcome, RestoreRequest, RestoreStop, adopt_backup, restore},
 };
 
 /// Receives the warnings about sources that a restore can do without.

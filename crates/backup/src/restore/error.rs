@@ -6,6 +6,7 @@ use jurat_api::counts;
 use jurat_log::{ReadError, TreeSize};
 use jurat_member::Absence;
 
+use crate::NodeFileError;
 use jurat_config::DataError;
 
 /// The reason why a source can't supply a file.
@@ -29,7 +30,7 @@ impl From<ReadError<Self>> for ReadFailure {
     }
 }
 
-/// The reason why a restore stops before it has changed anything.
+/// The reason why a restore stops. Only with `Data`, `File` and `LastStop` may it have changed something.
 #[derive(Debug, thiserror::Error)]
 pub enum RestoreError {
     /// A source that the restore depends on can't be used.
@@ -38,6 +39,12 @@ pub enum RestoreError {
     /// The node's own data can't be examined.
     #[error(transparent)]
     Data(#[from] DataError),
+    /// A file beside the data can't be read or written.
+    #[error(transparent)]
+    File(#[from] NodeFileError),
+    /// The record of the node's last stop, which keeps it from starting, can't be removed.
+    #[error("can't remove the file last-stop: {0}")]
+    LastStop(io::Error),
     /// The plan's temporary file can't be written.
     #[error("can't write {}: {error}", folder.display())]
     Spool {

@@ -3,7 +3,6 @@
 //! A backup is a node's directory without `data`. An old journal would make the node contradict its votes, and old keys
 //! from `data/owner` would bring erased messages back.
 
-mod checksums;
 mod copying;
 mod examination;
 mod interruption;
@@ -19,9 +18,10 @@ use std::{
 
 use clap::Args;
 use jurat_api::{Trouble, counts};
+use jurat_backup::{MAX_FILE_BYTES, checksums, read_small, write_backup_record};
 use jurat_client::time::rfc3339;
 use jurat_config::{
-    BackupRecord, Config, LastBackup, Restored, is_same_disk,
+    Config, LastBackup, Restored, is_same_disk,
     layout::{BACKUP_LOG, FROM_BACKUP, Setting, VARIABLES},
 };
 use jurat_engine::DiskSpace;
@@ -31,16 +31,11 @@ use jurat_text::{Command, names};
 use serde::Serialize;
 
 pub(crate) use self::{
-    checksums::write_withheld,
-    copying::{add_withheld, carry_over, sync_folders, withhold_also},
+    copying::{add_withheld, carry_over, sync_folders},
     examination::{Examined, KeyState, examine},
     key_text::KeyText,
 };
-use self::{
-    copying::{MAX_FILE_BYTES, read_small},
-    interruption::Interruption,
-    solo_log::SoloLog,
-};
+use self::{interruption::Interruption, solo_log::SoloLog};
 use crate::{
     Failure,
     node::{council, init::steps},
@@ -49,7 +44,7 @@ use crate::{
         keys::passphrase::{self, PassphraseArguments},
         node_dir::{NodeDir, Settings, variables},
         output::Output,
-        remains::kept_history,
+        remains::{file_failure, kept_history},
     },
 };
 
@@ -146,7 +141,7 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     if staging.path().join(BACKUP_LOG).exists() {
         mark = format!("{mark}{HAS_TILES}\n");
     }
-    mark += &checksums::lines(staging.path(), &copied)?;
+    mark += &checksums::lines(staging.path(), &copied).map_err(file_failure)?;
     files::write_whole(&FROM_BACKUP.path(&copied), mark.as_bytes())?;
     // The key comes last, so that a killed command hardly ever leaves it behind.
     files::write_new_private(&copied.key, key.as_bytes())?;
@@ -226,28 +221,7 @@ fn record_new(node: &NodeDir, backup: &Path, size: Option<u64>, made: u64) -> Re
     if is_off_disk || record.off_disk.is_none() {
         record.place = backup.canonicalize().ok();
     }
-    write_record(config, &record)
-}
-
-/// Tells a restored solo node how many of its entries a backup has.
-pub(crate) fn record_backup(config: &Config, size: u64) -> Result<(), Failure> {
-    // A restored backup doesn't show which disk it came from.
-    let earlier = LastBackup::of(config).read().unwrap_or_default();
-    write_record(config, &BackupRecord { last: size, off_disk: earlier.off_disk.min(Some(size)), ..earlier })
-}
-
-/// Tells a node that it comes from a backup, so that it asks for a new one. That shows that backups work on its machine.
-pub(crate) fn record_restore(config: &Config) -> Result<(), Failure> {
-    let earlier = LastBackup::of(config).read().unwrap_or_default();
-    write_record(config, &BackupRecord { is_restored: true, ..earlier })
-}
-
-fn write_record(config: &Config, record: &BackupRecord) -> Result<(), Failure> {
-    let LastBackup(path) = LastBackup::of(config);
-    // Root may run this in the node's directory. So it follows no link there, and lets the node's user read the file.
-    let access = files::Access { mode: Some(0o644), replaces_link: true, ..files::Access::default() };
-    Ok(files::replace(&path, record.to_string().as_bytes(), access)
-        .map_err(|error| files::unwritable(&path, &error))?)
+    Ok(write_backup_record(config, &record)?)
 }
 
 /// Returns true if a backup lies where a node was or is expected, as it does during a restoration.

@@ -3,8 +3,8 @@
 use std::{ffi::OsStr, path::Path, rc::Rc};
 
 use jurat_backup::{
-    BatchFile, HistorySource, LogFiles, LostIndex, NewestHistory, Published, ReadFailure, Remains,
-    RestoreError,
+    BatchFile, HistorySource, LogFiles, LostIndex, NewestHistory, NodeFileError, Published, ReadFailure,
+    Remains, RestoreError,
 };
 use jurat_client::without_passwords;
 use jurat_config::{Config, layout::BACKUP_LOG};
@@ -85,7 +85,10 @@ pub(crate) fn add_checkpoint(
 
 /// Gives the reason why a restore stops its exit code.
 pub(crate) fn stopped(error: impl Into<RestoreError>) -> Failure {
-    let error = error.into();
+    let error = match error.into() {
+        RestoreError::File(error) => return file_failure(error),
+        error => error,
+    };
     match &error {
         RestoreError::Forked { .. } | RestoreError::Source(ReadFailure::Invalid(_)) => {
             Failure::CheckFailed(error.to_string())
@@ -95,6 +98,14 @@ pub(crate) fn stopped(error: impl Into<RestoreError>) -> Failure {
         }
         RestoreError::Spool { folder, error } => files::unwritable(folder, error).into(),
         _ => Failure::local(error),
+    }
+}
+
+/// Gives the error of a node's file its exit code.
+pub(crate) fn file_failure(error: NodeFileError) -> Failure {
+    match error {
+        NodeFileError::Unreadable(reason) => Failure::Local(reason),
+        NodeFileError::Unwritable(error) => error.into(),
     }
 }
 

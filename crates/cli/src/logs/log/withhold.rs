@@ -7,7 +7,7 @@ use std::{
 };
 
 use clap::Args;
-use jurat_backup::WITHHOLDING_CHECK;
+use jurat_backup::{WITHHOLDING_CHECK, checksums::write_withheld};
 use jurat_config::{Config, Withheld, layout};
 use jurat_log::{
     Erasure, LeafIndex,
@@ -18,7 +18,6 @@ use serde::Serialize;
 
 use crate::{
     Failure,
-    node::backup::write_withheld,
     shared::{
         advice,
         client::Client,
@@ -26,7 +25,7 @@ use crate::{
         log_source::{LogArguments, redactions::warn_of_tile_readers, stored_log},
         node_dir::NodeDir,
         output::Output,
-        remains::kept_history,
+        remains::{file_failure, kept_history},
         status,
     },
 };
@@ -154,7 +153,7 @@ fn change_list(
         let released = std::fs::read_to_string(&record).unwrap_or_default();
         files::write_whole(&record, format!("{released}{index}\n").as_bytes())?;
     }
-    write_withheld(&withheld, config)
+    write_withheld(&withheld, config).map_err(file_failure)
 }
 
 /// Waits until a running node reports that its published copy, if it has one, lacks all withheld entries.

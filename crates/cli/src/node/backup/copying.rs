@@ -5,20 +5,17 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use jurat_backup::{MAX_FILE_BYTES, read_small, read_withheld, withhold_also};
 use jurat_config::{
-    Config, Withheld,
+    Config,
     layout::{FILES, MIRROR_SETTINGS, NodeFile, Transfer},
 };
 use jurat_text::names;
-use zeroize::Zeroizing;
 
 use crate::{
     Failure,
-    shared::{files, node_dir::NodeDir},
+    shared::{files, node_dir::NodeDir, remains::file_failure},
 };
-
-/// Maximum size of a copied file, in bytes.
-pub(super) const MAX_FILE_BYTES: usize = 64 << 20;
 
 /// Copies a node's files as one column of their table says. Returns the number of withheld entries that were new.
 pub(crate) fn carry_over(
@@ -47,25 +44,7 @@ pub(crate) fn carry_over(
 
 /// Adds one node's withheld entries to another's. Returns the number of those that were new.
 pub(crate) fn add_withheld(from: &Config, to: &Config) -> Result<usize, Failure> {
-    withhold_also(read_withheld(from)?, to)
-}
-
-/// Adds entries to a node's withheld list. Returns the number of those that were new.
-pub(crate) fn withhold_also(mut withheld: Withheld, to: &Config) -> Result<usize, Failure> {
-    let own = read_withheld(to)?;
-    let known = own.0.len();
-    withheld.0.extend(own.0);
-    let added = withheld.0.len() - known;
-    if added > 0 {
-        super::write_withheld(&withheld, to)?;
-    }
-    Ok(added)
-}
-
-pub(super) fn read_withheld(config: &Config) -> Result<Withheld, Failure> {
-    let path = Withheld::path(config);
-    is_small_file(&path, MAX_FILE_BYTES)?;
-    Withheld::read(&path).map_err(Failure::local)
+    read_withheld(from).and_then(|withheld| withhold_also(withheld, to)).map_err(file_failure)
 }
 
 /// Copies a file or a folder, if it exists. The node replaces each of its files at once, so every copy is whole.
@@ -73,30 +52,9 @@ pub(super) fn copy(from: &Path, to: &Path) -> Result<(), Failure> {
     if from.is_dir() {
         return names_in(from)?.iter().try_for_each(|name| copy(&from.join(name), &to.join(name)));
     }
-    let Some(content) = read_small(from, MAX_FILE_BYTES)? else { return Ok(()) };
+    let Some(content) = read_small(from, MAX_FILE_BYTES).map_err(file_failure)? else { return Ok(()) };
     fs::create_dir_all(files::directory_of(to)).map_err(|error| files::unwritable(to, &error))?;
     Ok(files::write_new_private(to, &content).map(drop)?)
-}
-
-/// Reads an ordinary file of at most `limit` bytes, if it exists.
-pub(super) fn read_small(path: &Path, limit: usize) -> Result<Option<Zeroizing<Vec<u8>>>, Failure> {
-    if !is_small_file(path, limit)? {
-        return Ok(None);
-    }
-    match fs::read(path) {
-        Err(error) if is_absent(&error) => Ok(None),
-        content => Ok(Some(Zeroizing::new(content.map_err(|error| unreadable(path, &error))?))),
-    }
-}
-
-/// Returns false if a file is missing. Refuses a large one, and a pipe or a device, whose reader might wait for ever.
-pub(super) fn is_small_file(path: &Path, limit: usize) -> Result<bool, Failure> {
-    match path.metadata() {
-        Ok(found) if found.is_file() && found.len() <= limit as u64 => Ok(true),
-        Ok(_) => Err(unreadable(path, &format!("it is not an ordinary file of at most {limit} bytes"))),
-        Err(error) if is_absent(&error) => Ok(false),
-        Err(error) => Err(unreadable(path, &error)),
-    }
 }
 
 /// Makes all names below a folder survive a power cut.

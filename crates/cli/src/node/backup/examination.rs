@@ -2,20 +2,20 @@
 
 use std::{path::Path, sync::Arc};
 
-use jurat_backup::{BatchFile, Remains};
+use jurat_backup::{BatchFile, Remains, checksums, read_withheld};
 use jurat_client::outgoing::Outgoing;
 use jurat_config::{Config, Restored, layout::BACKUP_LOG};
 use jurat_council::CouncilHistory;
 use jurat_crypto::{KeyUse, VerifyingKey};
 use jurat_store::{MirrorDir, StdFs, WitnessDir};
 
-use super::{HAS_TILES, Interruption, KeyText, checksums, copying::read_withheld, has_line};
+use super::{HAS_TILES, Interruption, KeyText, has_line};
 use crate::{
     Failure,
     shared::{
         log_source::LogArguments,
         node_dir::NodeDir,
-        remains::{self, kept_history},
+        remains::{self, file_failure, kept_history},
     },
 };
 
@@ -129,7 +129,7 @@ fn check_settings(config: &Config) -> Result<(), Failure> {
         config.links().map_err(Failure::local)?;
     }
     Outgoing::new(&config.outgoing.of_client(), config.mirror.timeout()).map_err(Failure::local)?;
-    read_withheld(config)?;
+    read_withheld(config).map_err(file_failure)?;
     WitnessDir::new(Arc::new(StdFs), &config.witness).origins().map_err(Failure::local)?;
 
     // A member starts without a mirror whose settings are damaged, but a follower needs its own.

@@ -3,14 +3,14 @@
 use std::path::{Path, PathBuf};
 
 use data_encoding::BASE64;
+use jurat_backup::read_small;
 use jurat_client::key_file;
 use jurat_crypto::{KeyName, PassphraseCost, SecretKey, Seed};
 use jurat_log::restore_text;
 use jurat_text::names;
 use zeroize::Zeroizing;
 
-use super::copying::read_small;
-use crate::Failure;
+use crate::{Failure, shared::remains::file_failure};
 
 /// Maximum size of a key file, in bytes.
 const MAX_BYTES: usize = 4096;
@@ -26,7 +26,7 @@ impl KeyText {
         let missing = || {
             Failure::NotFound(format!("can't read a key in {}: there is no such file", names::shown(path)))
         };
-        let bytes = read_small(path, MAX_BYTES)?.ok_or_else(missing)?;
+        let bytes = read_small(path, MAX_BYTES).map_err(file_failure)?.ok_or_else(missing)?;
         let text = String::from_utf8_lossy(&restore_text(&bytes)).into_owned();
         Ok(Self { path: path.into(), text: Zeroizing::new(text) })
     }

@@ -2,17 +2,11 @@
 
 use std::{fs, path::Path};
 
-use jurat_config::{
-    Config, Restored, Withheld,
-    layout::{LAST_RUN, VARIABLES},
-};
+use jurat_backup::checksums;
+use jurat_config::{Config, Restored, Withheld, layout::VARIABLES};
 use jurat_text::{Command, names};
 
-use super::checksums;
-use crate::{
-    Failure,
-    shared::{files, output::Output},
-};
+use crate::{Failure, shared::output::Output};
 
 /// Tells the operator what the node has forgotten, and what to do about it.
 pub(crate) fn tell(restored: &Restored, dir: &Path, config: &Config, output: Output) -> Result<(), Failure> {
@@ -75,15 +69,4 @@ pub(crate) fn since_backup(backup: &Path, config: &Config) -> Vec<String> {
         ));
     }
     lines
-}
-
-/// Lets the node start.
-pub(crate) fn accept(restored: &Restored, dir: &Path) -> Result<(), Failure> {
-    // The lost node's record would lead commands away from the restored files.
-    let record = dir.join(LAST_RUN);
-    if record.exists() {
-        fs::remove_file(&record).map_err(|error| files::unwritable(&record, &error))?;
-    }
-    fs::remove_file(&restored.mark).map_err(|error| files::unwritable(&restored.mark, &error))?;
-    Ok(files::sync_directory_of(&restored.mark)?)
 }

@@ -1,5 +1,6 @@
 //! `jurat council rejoin`
 
+mod dialogue;
 pub(super) mod rehearsal;
 mod solo;
 
@@ -10,20 +11,18 @@ use std::{
 
 use clap::Args;
 use jurat_api::counts;
-use jurat_backup::{
-    KeptData, Plan, Published, ReadFailure, Remains, Restoration, Salvage, SoloNode, check_former_data,
-};
-use jurat_config::{Config, LastRun, LastStop, NodeFiles, Restored, layout};
+use jurat_backup::{Published, RestoreRequest, RestoreStop, adopt_backup, restore};
+use jurat_config::{Config, NodeFiles, Restored, layout};
 use jurat_council::{CouncilHistory, MemberName};
 use jurat_text::names;
 use serde::Serialize;
 
-use self::solo::Report;
+use self::dialogue::Dialogue;
 use super::{leave, presence};
 use crate::{
     Failure,
     node::{
-        backup::{losses, record_restore, timer},
+        backup::{losses, timer},
         init::steps,
     },
     shared::{
@@ -34,18 +33,9 @@ use crate::{
         node_data::denied_access,
         node_dir::NodeDir,
         output::Output,
-        remains::{self, describe_rejoin, newest_history, stopped, warner},
+        remains::{self, describe_rejoin, newest_history, stopped},
     },
 };
-
-const FORK_RISK: &str = "entries that no survivor or copy has are lost, and their indexes are used again. A receipt or \
-    checkpoint for them that nobody has shown would prove that the log forked";
-const QUORUM_RISK: &str = "lost members will vote with keys whose promises are forgotten. That is safe only if their old \
-    processes never run again, and every survivor is honest and has its own latest data";
-const WRONG_CLOCK: &str = "nothing was changed, since the restore dates the log by this clock, and a log's time never goes \
-    back. Correct the clock, or confirm it with --accept-clock";
-const LOST_WHILE_GROWING: &str = "the copy ends where the log grew, so the partners may lack that change: this node \
-    restores it for them. If a partner is a member already, you can name its URL with --council instead";
 
 /// Recover a stopped node whose data is lost, outdated or corrupt
 #[derive(Debug, Args)]
@@ -137,80 +127,43 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 
     let lost = lost_members(arguments, &files, &history)?;
     check_stopped(arguments, &config, &history, output)?;
-    let mut remains = remains::open(&arguments.reach, &history, output)?;
-    // An interrupted restore or a damaged backup may have the tiles without the backup's mark.
-    let tiles = Some(arguments.dir.join(layout::BACKUP_LOG)).filter(|tiles| tiles.exists());
-    let node = SoloNode {
+    let remains = remains::open(&arguments.reach, &history, output)?;
+    let written = NodeDir::as_written(&arguments.dir)?;
+    let request = RestoreRequest {
+        dir: &arguments.dir,
         config: &config,
+        written: &written.config,
+        files: &files,
         history: &history,
         is_synchronous,
-        backup: tiles.as_deref(),
         published: published.as_ref(),
+        remains,
+        lost: lost.clone(),
     };
-    let has_partner = || {
-        presence::has_partner(&config, &history, arguments.source())
-            .map_err(|failure| ReadFailure::Unreadable(failure.to_string()))
+    let dialogue = Dialogue {
+        arguments,
+        config: &config,
+        history: &history,
+        restored: restored.as_ref(),
+        lost: lost.len(),
+        output,
     };
-    let hands_over = node.was_lost_while_growing(&files, &remains, has_partner).map_err(stopped)?;
-    if hands_over {
-        output.complain(LOST_WHILE_GROWING);
-    }
-    let (mut solo, mut clock_warning) = (None, None);
-    if history.council().size() == 1 || hands_over {
-        let own = || Salvage::replayed_log(&config, &files);
-        let restoration = Restoration::survey(&node, &own, &mut remains, &warner(output)).map_err(stopped)?;
-        // The restore's record would make up for a missing entry, so the check at the start comes too late.
-        check_former_data(&arguments.dir, &config, &files, restoration.plan.size())
-            .map_err(Failure::local)?;
-        let report = Report {
-            dir: &arguments.dir,
-            node: &node,
-            restored: restored.as_ref(),
-            restoration: &restoration,
-        };
-        output.complain_of(report.lines());
-        clock_warning = report.clock_warning();
-        output.complain_of(clock_warning.clone());
-        solo = Some(restoration);
-    } else if let Some(restored) = &restored {
-        losses::tell(restored, &arguments.dir, &config, output)?;
-        output.complain(&losses::of_withholdings(&arguments.dir));
-    }
-    if lost.is_empty() {
-        confirm(&describe_rejoin(config.name.as_str(), false))?;
-    } else {
-        let risk = if lost.len() >= history.council().quorum() { FORK_RISK } else { QUORUM_RISK };
-        if !arguments.accept_risk {
-            return Err(Failure::Usage(format!(
-                "{risk}. Name the latest receipts, checkpoints and mirrors with --reach, and consent with --accept-risk"
-            )));
-        }
-        if history.council().size() > 1 {
-            output.complain(&format!("warning: {risk}"));
-        }
-    }
+    let outcome = restore(request, &dialogue).map_err(|stop| match stop {
+        RestoreStop::Refused(failure) => failure,
+        RestoreStop::Failed(error) => stopped(error),
+    })?;
 
-    if clock_warning.is_some() && !arguments.accept_clock {
-        return Err(Failure::Usage(WRONG_CLOCK.into()));
-    }
-    if let Some(restoration) = &solo {
-        solo::begin(restoration, &config)?;
-    }
-    let plan = solo.as_ref().map(|solo| &solo.plan);
-    let mut prepared =
-        prepare(&config, &files, &history, lost, &mut remains, plan, output).map_err(Failure::local)?;
-    LastStop::resolve(&config)
-        .map_err(|error| Failure::Local(format!("can't remove the file last-stop: {error}")))?;
-    LastRun::forget_size(&arguments.dir)
-        .map_err(|error| files::unwritable(&arguments.dir.join(layout::LAST_RUN), &error))?;
-    if let Some(restored) = &restored {
-        prepared.remaining = finish_restore(restored, &arguments.dir, output)?;
-    }
-    if let Some(tiles) = tiles {
-        // The log has these entries again, and later erasures would not reach this copy.
-        std::fs::remove_dir_all(&tiles).map_err(|error| files::unwritable(&tiles, &error))?;
-    }
-    let obstacle = solo.and_then(|solo| solo.copy).filter(|copy| copy.has_damaged_checkpoint);
+    let stand_ins = lost.iter().take(stand_ins_needed(&history, lost.len()));
+    let prepared = Prepared {
+        name: config.name.to_string(),
+        disaster: !lost.is_empty(),
+        stand_ins: stand_ins.map(ToString::to_string).collect(),
+        minimum_size: outcome.minimum_size,
+        restored_size: outcome.restored_size,
+        set_aside: outcome.set_aside.map(|aside| names::shown(&aside)),
+        remaining: restored.map_or_default(|_| remaining_steps(&written, output)),
+    };
+    let obstacle = outcome.restoration.and_then(|it| it.copy).filter(|copy| copy.has_damaged_checkpoint);
     print(&prepared, &describe(&prepared, obstacle.is_none()), output);
     obstacle.map_or(Ok(()), |copy| {
         Err(Failure::Local(format!(
@@ -220,15 +173,10 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     })
 }
 
-/// Lets a node from a backup start, and returns the steps that its machine still needs.
-fn finish_restore(restored: &Restored, dir: &Path, output: Output) -> Result<Vec<String>, Failure> {
-    let node = NodeDir::as_written(dir)?;
-    if node.config.follow.is_none() {
-        record_restore(&node.config)?;
-    }
-    losses::accept(restored, dir)?;
-    timer::use_second_disk(&node, output);
-    Ok(steps::after_restore(&node))
+/// Returns the steps that the machine of a node from a backup still needs.
+fn remaining_steps(node: &NodeDir, output: Output) -> Vec<String> {
+    timer::use_second_disk(node, output);
+    steps::after_restore(node)
 }
 
 fn print(prepared: &Prepared, text: &str, output: Output) {
@@ -288,56 +236,14 @@ fn resume_follower(restored: &Restored, dir: &Path, config: &Config, output: Out
     output.complain(&losses::of_withholdings(dir));
     let act = format!("{} copies the log again when you start it", config.name);
     confirm(&act)?;
-    if NodeDir::as_written(dir)?.config.mail.guest {
+    let written = NodeDir::as_written(dir)?;
+    if written.config.mail.guest {
         files::write_whole(&layout::GUEST_MAIL_GAP.path(config), b"")?;
     }
-    let remaining = finish_restore(restored, dir, output)?;
+    adopt_backup(restored, dir, &written.config).map_err(stopped)?;
+    let remaining = remaining_steps(&written, output);
     print(&Prepared { name: config.name.to_string(), remaining, ..Prepared::default() }, &act, output);
     Ok(())
-}
-
-fn prepare(
-    config: &Config,
-    files: &NodeFiles,
-    history: &CouncilHistory,
-    lost: Vec<MemberName>,
-    remains: &mut Remains,
-    plan: Option<&Plan>,
-    output: Output,
-) -> Result<Prepared, jurat_config::DataError> {
-    let disaster = !lost.is_empty();
-    let stand_ins =
-        lost.iter().take(stand_ins_needed(history, lost.len())).map(ToString::to_string).collect();
-    let is_sound = Salvage::is_sound(config, files)?;
-    let salvage = Salvage::begin(config, files.genesis.network(), &files.member.link)?;
-
-    if let Some(plan) = plan {
-        remains.restore(plan, &salvage, history)?;
-    }
-    let restored_size = if history.council().size() == 1 {
-        Some(salvage.continue_alone(files, &remains.checkpoints)?)
-    } else {
-        if disaster {
-            remains.add_own_checkpoints(config, history, &warner(output));
-        }
-        let kept = match (is_sound, plan) {
-            (true, _) => KeptData::LogAndJournal,
-            (false, Some(_)) => KeptData::Log,
-            (false, None) => KeptData::Nothing,
-        };
-        salvage.rejoin(kept, lost, &remains.checkpoints)?;
-        None
-    };
-
-    Ok(Prepared {
-        name: config.name.to_string(),
-        disaster,
-        stand_ins,
-        minimum_size: remains.checkpoints.iter().map(|known| known.size().value()).max().unwrap_or(0),
-        restored_size,
-        set_aside: salvage.finish()?.map(|aside| names::shown(&aside)),
-        remaining: Vec::new(),
-    })
 }
 
 /// Returns the members that a disaster has hit, with the stand-ins first, or none for an ordinary rejoin.

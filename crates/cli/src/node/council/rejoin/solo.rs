@@ -1,18 +1,14 @@
-//! The messages about a solo log's restore, and the operator's consent to its losses.
+//! The messages about a solo log's restore.
 
 use std::path::Path;
 
 use jurat_api::{counts, time::rfc3339};
 use jurat_backup::{Restoration, SoloNode, UsedCopy};
-use jurat_config::{Config, Restored};
+use jurat_config::Restored;
 use jurat_engine::unix_millis;
 use jurat_trust::MILLIS_PER_DAY;
 
-use crate::{
-    Failure,
-    node::backup::{losses, record_backup, withhold_also},
-    shared::confirmation::confirm,
-};
+use crate::node::backup::losses;
 
 /// Number of days by which the clock may be past all sources of a restore without the operator's consent.
 const MAX_CLOCK_LEAD_DAYS: u64 = 30;
@@ -113,13 +109,4 @@ impl Report<'_> {
         }
         lines
     }
-}
-
-/// Writes the files beside the data. They come first, so that the node never starts without its withholdings.
-pub(super) fn begin(restoration: &Restoration, config: &Config) -> Result<(), Failure> {
-    if !restoration.losses.is_empty() {
-        confirm("The log is restored with the losses above.")?;
-    }
-    withhold_also(restoration.withheld.clone(), config)?;
-    record_backup(config, restoration.backed_up)
 }

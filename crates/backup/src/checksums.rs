@@ -7,29 +7,29 @@ use jurat_config::{
     layout::{FROM_BACKUP, SETTINGS},
 };
 use jurat_crypto::Digest;
+use jurat_os::files;
 
-use super::copying::{MAX_FILE_BYTES, read_small, read_withheld};
-use crate::{Failure, shared::files};
+use crate::node_files::{MAX_FILE_BYTES, NodeFileError, read_small, read_withheld};
 
 const WITHHELD: &str = "withheld";
 
 /// Returns the lines for the mark of a new backup.
-pub(super) fn lines(dir: &Path, config: &Config) -> Result<String, Failure> {
+pub fn lines(dir: &Path, config: &Config) -> Result<String, NodeFileError> {
     Ok(settings_line(dir)? + &withheld_line(&read_withheld(config)?))
 }
 
 /// Returns true if a directory comes from a backup whose settings were different.
-pub(super) fn has_other_settings(dir: &Path, config: &Config) -> bool {
+pub fn has_other_settings(dir: &Path, config: &Config) -> bool {
     settings_line(dir).is_ok_and(|line| contradicts(config, SETTINGS, &line))
 }
 
 /// Returns true if a node comes from a backup whose withheld list was different.
-pub(super) fn has_other_withheld(config: &Config) -> bool {
+pub fn has_other_withheld(config: &Config) -> bool {
     read_withheld(config).is_ok_and(|withheld| contradicts(config, WITHHELD, &withheld_line(&withheld)))
 }
 
 /// Replaces a node's withheld list. If it comes from a backup, a checksum that was right stays right.
-pub(crate) fn write_withheld(withheld: &Withheld, config: &Config) -> Result<(), Failure> {
+pub fn write_withheld(withheld: &Withheld, config: &Config) -> Result<(), NodeFileError> {
     let old_line = withheld_line(&read_withheld(config)?);
     files::write_whole(&Withheld::path(config), withheld.to_text().as_bytes())?;
     let mark = read_mark(config);
@@ -51,7 +51,7 @@ fn read_mark(config: &Config) -> String {
     fs::read_to_string(FROM_BACKUP.path(config)).unwrap_or_default()
 }
 
-fn settings_line(dir: &Path) -> Result<String, Failure> {
+fn settings_line(dir: &Path) -> Result<String, NodeFileError> {
     Ok(line(SETTINGS, &read_small(&dir.join(SETTINGS), MAX_FILE_BYTES)?.unwrap_or_default()))
 }
 
