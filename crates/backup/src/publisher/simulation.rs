@@ -7,6 +7,7 @@
 //!   suspend this for a pass of the scrubber. It must then hold again, or the node must report a problem.
 //! - A withheld or erased entry leaves the copy, and a node that scrubs takes it out again after any late write, or
 //!   reports a problem.
+//! - A backup from any earlier time changes nothing about the restored log, and supplies the withheld entries that it has.
 //! - A node withholds no entry unless an operator has ordered that.
 //! - The last node stops only for a whole copy, or for another writer's commit that has arrived after the copy was hurt.
 //! - Once the faults end and the operator has followed the advice, the log takes entries and has no problem.
@@ -16,6 +17,7 @@
 #![expect(clippy::print_stderr, reason = "a failure prints its steps")]
 
 mod actions;
+mod backup;
 mod disk;
 mod node;
 mod reader;
@@ -24,7 +26,7 @@ mod situations;
 mod store;
 
 use std::{
-    cell::RefCell,
+    cell::{Cell, RefCell},
     collections::{BTreeMap, BTreeSet},
     panic::catch_unwind,
     sync::Arc,
@@ -38,6 +40,7 @@ use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
 
 pub(super) use self::store::Client;
 use self::{
+    backup::NodeBackup,
     node::{Batch, Bug, Identity, Node},
     reader::{CopiedLog, Tiles},
     restore::Restored,
@@ -89,6 +92,9 @@ struct World {
     blank: Node,
     /// The copy at an earlier time.
     snapshot: Files,
+    /// The operator's latest backup.
+    backup: Option<NodeBackup>,
+    restores_from_backups: Cell<usize>,
     /// The last log that was read from the copy, with the number of changes that the copy had by then.
     restored: RefCell<(u64, Result<Receipts, String>)>,
 }
@@ -111,6 +117,8 @@ impl World {
             counter: 0,
             blank: Node::new(0, &identity, &cloud, bug),
             snapshot: Files::new(),
+            backup: None,
+            restores_from_backups: Cell::new(0),
             restored: RefCell::new((0, Ok(Vec::new()))),
             cloud,
         };
@@ -220,7 +228,8 @@ impl World {
     }
 
     /// Restores the log, and compares the result with what the independent reader finds in the copy. The restore gets a copy
-    /// in which half of the tiles of hashes are missing or damaged, which must make no difference.
+    /// in which half of the tiles of hashes are missing or damaged, which must make no difference. Neither must
+    /// the backup, which half of the restores get.
     fn checked_restore(&self) -> Restored {
         let mut rng = StdRng::seed_from_u64(self.counter);
         let mut files = self.cloud.state().files.clone();
@@ -238,7 +247,7 @@ impl World {
             }
             true
         });
-        let restored = self.restore(files);
+        let restored = self.restore(files, self.backup.as_ref().filter(|_| rng.random()));
         let found = self.read(|log| Ok((log.checkpoint.clone(), log.receipts()?))).unwrap();
         assert!(
             found.0 == restored.checkpoint && found.1 == restored.receipts,
@@ -434,7 +443,8 @@ impl Drop for World {
     }
 }
 
-fn play(seed: u64, bug: Option<Bug>) {
+/// Plays a seed. Returns the number of its restores that had a backup.
+fn play(seed: u64, bug: Option<Bug>) -> usize {
     let mut rng = StdRng::seed_from_u64(seed);
     // Most seeds have clones. Some logs soon fill a bundle, or a file of decisions, or both.
     let provider = [
@@ -451,6 +461,7 @@ fn play(seed: u64, bug: Option<Bug>) {
     (0..STEPS).for_each(|_| world.step());
     world.settle();
     world.checked_restore();
+    world.restores_from_backups.get()
 }
 
 #[test]
@@ -458,7 +469,13 @@ fn generated_attacks_lose_no_receipt() {
     let seeds = std::env::var("JURAT_COPY_SEEDS").unwrap_or_else(|_| "0..6".into());
     let (first, end) = seeds.split_once("..").unwrap();
     let seeds = first.parse().unwrap()..end.parse().unwrap();
-    let failed: Vec<u64> =
-        seeds.filter(|seed| catch_unwind(|| play(*seed, None)).is_err()).take(MAX_FAILURES).collect();
+    let (mut played, mut from_backups) = (0, 0);
+    let fails = |seed: &u64| {
+        played += 1;
+        catch_unwind(|| play(*seed, None)).map(|count| from_backups += count).is_err()
+    };
+    let failed: Vec<u64> = seeds.filter(fails).take(MAX_FAILURES).collect();
     assert!(failed.is_empty(), "these seeds have failed: {failed:?}");
+    eprintln!("{from_backups} restores in {played} seeds had a backup");
+    assert!(from_backups >= played / 6, "too few restores have a backup");
 }

@@ -153,6 +153,9 @@ impl World {
         }
         self.run(|_, _| rng.random_bool(0.8));
         self.check();
+        if !self.nodes.is_empty() && self.counter.is_multiple_of(3) {
+            self.back_up(node % self.nodes.len());
+        }
         self.cloud.state().now += Duration::from_millis([0, 0, 300, 3_000, 20_000][rng.random_range(0..5)]);
     }
 }

@@ -33,6 +33,7 @@ use crate::publisher::{
     Place, Progress, Publisher, bucket::Bucket, commit::Committed, directory::Directory, place::PublishError,
     s3::Folder, source::Source, transport::Endpoint, upkeep::Upkeep,
 };
+use jurat_config::NodeFiles;
 use jurat_config::{Config, NewCopy, Withheld, layout::RELEASED};
 use jurat_content::PhotoLists;
 
@@ -48,12 +49,17 @@ static UNUSED: LazyLock<(Runtime, Folder)> = LazyLock::new(|| {
 });
 
 fn config() -> Config {
-    toml::from_str("name = 'solo'\n[http]\nlisten = '127.0.0.1:0'").unwrap()
+    let settings = "name = 'solo'
+                    http = { listen = '127.0.0.1:0' }
+                    peer = { listen = '127.0.0.1:0', addresses = {} }";
+    toml::from_str(settings).unwrap()
 }
 
 /// Returns the settings of a node that has its files in a directory.
 pub(super) fn config_in(dir: &Path) -> Config {
-    Config { witness: dir.join("witness"), data: dir.join("data"), ..config() }
+    let Config { key, council, witness, data, .. } = config();
+    let [key, council, witness, data] = [key, council, witness, data].map(|path| dir.join(path));
+    Config { key, council, witness, data, ..config() }
 }
 
 /// A decided batch.
@@ -96,6 +102,11 @@ impl Identity {
         let member = Member::of_seed(MemberName::new("solo").unwrap(), &origin, &seed).unwrap();
         let genesis = Genesis::founded_with(RulesVersion::LATEST, origin, vec![member.clone()]).unwrap();
         Arc::new(Self { seed, member, history: Arc::new(CouncilHistory::new(genesis).unwrap()) })
+    }
+
+    pub(super) fn files(&self) -> NodeFiles {
+        let genesis = self.history.genesis().clone();
+        NodeFiles { genesis, council: None, seed: self.seed.clone(), member: self.member.clone() }
     }
 
     fn sign(&self, checkpoint: &Checkpoint, time: u64) -> Arc<str> {

@@ -1,6 +1,6 @@
-//! The real restore, with the simulation's copy as its source.
+//! The real restore, with the simulation's copy and backup as its sources.
 
-use std::{path::Path, sync::Arc};
+use std::{path::Path, rc::Rc, sync::Arc};
 
 use jurat_crypto::Digest;
 use jurat_log::{Checkpoint, LeafIndex, Note, redaction::item_hash};
@@ -8,15 +8,20 @@ use jurat_store::{DataDir, LogReader, LogStore, StdFs};
 
 use super::{
     World,
+    backup::NodeBackup,
     node::{Node, config_in},
     reader::Tiles,
     store,
 };
 use crate::{
+    examine,
     publisher::CHECKPOINT,
-    restore::{Files, Published, ReadFailure, Remains, Restoration, RestoreError, RestoreLoss, SoloNode},
-    salvage::Salvage,
+    restore::{
+        Files, Operator, Published, ReadFailure, Remains, Restoration, RestoreError, RestoreLoss,
+        RestoreRequest, RestoreStop, SoloNode, restore,
+    },
 };
+use jurat_config::layout::BACKUP_LOG;
 use jurat_config::{Config, Withheld};
 
 /// The copy at one moment.
@@ -39,54 +44,110 @@ pub(super) struct Restored {
     pub(super) withheld: Withheld,
 }
 
+/// An operator who accepts no loss, apart from the end of a copy that `is_uncertain`.
+struct StrictOperator {
+    is_uncertain: bool,
+}
+
+impl Operator for StrictOperator {
+    type Refusal = Vec<RestoreLoss>;
+
+    fn warn(&self, _: &str) {}
+
+    fn has_partner(&self) -> Result<bool, ReadFailure> {
+        unreachable!("the log never grows")
+    }
+
+    fn announce_handover(&self) {
+        unreachable!("the log never grows")
+    }
+
+    fn approve(&self, _: &SoloNode<'_>, restoration: Option<&Restoration>) -> Result<(), Self::Refusal> {
+        let restoration = restoration.unwrap();
+        if is_lossless(restoration, self.is_uncertain) { Ok(()) } else { Err(restoration.losses.clone()) }
+    }
+}
+
 impl World {
-    /// Plans the restore of a node that has lost its data, or still has its `own` log.
+    fn published(&self, files: store::Files) -> Rc<Published> {
+        let files = Snapshot { files, is_bucket: self.cloud.state().disk.is_none() };
+        Published::new("the cloud".into(), Ok(Box::new(files)))
+    }
+
+    /// Returns the operator's receipts: that of each withheld entry from an index on.
+    fn receipts_from(&self, first: u64) -> Remains {
+        let mut remains = Remains::default();
+        for batches in self.branches.values() {
+            let entries = (0..).zip(batches.iter().flat_map(|batch| &batch.entries));
+            let withheld = entries.filter(|(index, _)| *index >= first && self.ordered.contains(index));
+            withheld
+                .for_each(|(index, entry)| remains.add_entry(LeafIndex::new(index).unwrap(), entry.clone()));
+        }
+        remains
+    }
+
+    /// Plans the restore of a node that still has its `own` log, which is in memory.
     fn plan(
         &self,
         files: store::Files,
         config: &Config,
-        own: Option<&LogReader>,
-    ) -> Result<(Remains, Restoration), RestoreError> {
-        let files = Snapshot { files, is_bucket: self.cloud.state().disk.is_none() };
-        let copy = Published::new("the cloud".into(), Ok(Box::new(files)));
-        let history = &self.blank.identity.history;
+        own: &LogReader,
+    ) -> Result<Restoration, RestoreError> {
+        let (copy, history) = (self.published(files), &self.blank.identity.history);
         let node = SoloNode { config, history, is_synchronous: true, backup: None, published: Some(&copy) };
-
-        // The operator has the receipt of each withheld entry.
-        let mut remains = Remains::default();
-        for batches in self.branches.values() {
-            let entries = (0..).zip(batches.iter().flat_map(|batch| &batch.entries));
-            let withheld = entries.filter(|(index, _)| self.ordered.contains(index));
-            withheld
-                .for_each(|(index, entry)| remains.add_entry(LeafIndex::new(index).unwrap(), entry.clone()));
-        }
-        let restoration = Restoration::survey(&node, &|| Ok(own.cloned()), &mut remains, &|_| ())?;
-        Ok((remains, restoration))
+        Restoration::survey(&node, &|| Ok(Some(own.clone())), &mut self.receipts_from(0), &|_| ())
     }
 
-    /// Restores the log from the files of a copy into an empty directory, which must lose nothing. Only if the copy itself
+    /// Restores the log from the files of a copy and from any backup, which must lose nothing. Only if the copy itself
     /// leaves its end open, the operator has to delete a damaged checkpoint, and to accept the loss of undecided entries.
-    pub(super) fn restore(&self, mut files: store::Files) -> Restored {
+    ///
+    /// The operator has no receipt for an entry in the backup, so a withheld one can come only from there.
+    pub(super) fn restore(&self, mut files: store::Files, backup: Option<&NodeBackup>) -> Restored {
         let dir = tempfile::tempdir().unwrap();
-        let config = config_in(dir.path());
+        let (dir, config) = (dir.path(), &config_in(dir.path()));
         let is_uncertain = self.has_uncertain_end();
         if is_uncertain {
             files.remove(CHECKPOINT);
         }
-        let (mut remains, restoration) = self.plan(files, &config, None).unwrap();
-        assert!(is_lossless(&restoration, is_uncertain), "a restore has losses: {:?}", restoration.losses);
+        if let Some(backup) = backup {
+            backup.copy_to(dir, config);
+            self.note(format!("a restore has a backup of size {}", backup.size));
+            self.restores_from_backups.update(|count| count + 1);
+        }
+        let backed_up = backup.map_or(0, |backup| backup.size);
 
         let identity = &self.blank.identity;
-        let network = identity.history.genesis().network();
-        let salvage = Salvage::begin(&config, network, &identity.member.link).unwrap();
-        remains.restore(&restoration.plan, &salvage, &identity.history).unwrap();
-        salvage.check_reached(&remains.checkpoints).unwrap();
-        salvage.finish().unwrap();
+        let request = RestoreRequest {
+            dir,
+            config,
+            written: config,
+            files: &identity.files(),
+            history: &identity.history,
+            is_synchronous: true,
+            published: Some(&self.published(files)),
+            remains: self.receipts_from(backed_up),
+            lost: vec![identity.member.name.clone()],
+        };
+        let outcome = match restore(request, &StrictOperator { is_uncertain }) {
+            Ok(outcome) => outcome,
+            Err(RestoreStop::Refused(losses)) => panic!("a restore has losses: {losses:?}"),
+            Err(RestoreStop::Failed(error)) => panic!("a restore fails: {error}"),
+        };
+        let restoration = outcome.restoration.unwrap();
+        assert_eq!(restoration.backed_up, backed_up, "a restore has not used its backup");
+        assert_eq!(outcome.restored_size, Some(restoration.plan.size()));
+
+        // The node may start, and has forgotten no withholding in its backup.
+        config.check_data(dir).unwrap();
+        assert!(examine(config, &identity.files()).unwrap().is_some() && !dir.join(BACKUP_LOG).exists());
+        let withheld = Withheld::read(&Withheld::path(config)).unwrap();
+        let listed = backup.into_iter().flat_map(|backup| backup.withheld.0.keys());
+        assert!(listed.chain(restoration.withheld.0.keys()).all(|index| withheld.0.contains_key(index)));
 
         Restored {
             checkpoint: restoration.plan.target().unwrap().clone(),
             receipts: self.receipts_in(&config.data),
-            withheld: restoration.withheld,
+            withheld,
         }
     }
 
@@ -126,10 +187,10 @@ impl World {
         if is_uncertain {
             files.remove(CHECKPOINT);
         }
-        let planned = self.plan(files, &config_in(dir.path()), Some(&node.log()));
+        let planned = self.plan(files, &config_in(dir.path()), &node.log());
         let refusal = match planned {
-            Ok((_, restoration)) if is_lossless(&restoration, is_uncertain) => return false,
-            Ok((_, restoration)) => format!("{:?}", restoration.losses),
+            Ok(restoration) if is_lossless(&restoration, is_uncertain) => return false,
+            Ok(restoration) => format!("{:?}", restoration.losses),
             Err(error) => error.to_string(),
         };
         assert!(self.may_refuse(node), "a restore refuses a copy that it can follow: {refusal}");

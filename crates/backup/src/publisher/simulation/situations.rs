@@ -121,6 +121,21 @@ fn a_snapshots_first_round_keeps_a_withholding_that_only_a_bundle_shows() {
 }
 
 #[test]
+fn a_backup_supplies_a_withheld_entry_and_the_copy_the_later_ones() {
+    let mut world = World::new(Provider::Conditional, 0, None, 1, 3);
+    world.back_up(0);
+    world.withhold(0, index(1));
+    world.attest(0, 2);
+    world.idle(0);
+    assert_eq!(world.exposure(), None);
+
+    let files = world.cloud.state().files.clone();
+    let restored = world.restore(files, world.backup.as_ref());
+    assert_eq!((restored.receipts.len(), &restored.receipts), (5, &world.receipts));
+    assert!(restored.withheld.0.contains_key(&index(1)));
+}
+
+#[test]
 fn a_restored_node_keeps_a_withholding_when_the_list_is_lost() {
     for is_lost_first in [false, true] {
         let mut world = World::new(Provider::Conditional, 0, None, 1, 3);
