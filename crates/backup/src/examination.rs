@@ -6,7 +6,7 @@ use jurat_client::outgoing::Outgoing;
 use jurat_council::CouncilHistory;
 use jurat_store::{LogStore, ScratchFs, Vfs};
 
-use crate::publisher::Place;
+use crate::publisher::Destination;
 use jurat_config::{Config, ConfigError, DataError, NodeFiles, check_stored_data};
 
 /// Checks a member's files without writing anything, not even the files that each start rewrites. So root may run
@@ -38,6 +38,6 @@ pub fn check_start(
     config.owner_listen()?;
     config.check_private()?;
     let outgoing = Outgoing::new(&config.outgoing.of_client(), config.mirror.timeout());
-    Place::of(config, &outgoing.map_err(ConfigError::from)?).map_err(ConfigError::from)?;
+    Destination::of(config, &outgoing.map_err(ConfigError::from)?).map_err(ConfigError::from)?;
     check_stored_data(vfs, config, files, before_recovery)
 }

@@ -7,7 +7,7 @@ use std::path::Path;
 use jurat_api::counts;
 use jurat_store::{DataDir, StdFs};
 
-use crate::{examine, salvage::Salvage};
+use crate::{examine, recovery::OfflineRecovery};
 use jurat_config::{Config, DataError, LastRun, LastStop, NodeFiles, published_size};
 
 /// Refuses a solo log whose data is shorter than the records in the node's directory show. Nothing is changed.
@@ -82,6 +82,7 @@ fn refusal(config: &Config, own: u64, evidence: &str, remedy: &str) -> DataError
 
 /// Returns the size with which a node would start. After a crash, only its journal has the last entries.
 fn log_size(config: &Config, files: &NodeFiles) -> u64 {
-    let replayed = Salvage::replayed_log(config, files).ok().flatten().map(|log| log.head().size.value());
+    let replayed =
+        OfflineRecovery::replayed_log(config, files).ok().flatten().map(|log| log.head().size.value());
     replayed.max(published_size(config, files)).unwrap_or(0)
 }

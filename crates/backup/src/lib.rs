@@ -9,8 +9,8 @@ mod examination;
 mod former_data;
 mod node_files;
 mod publisher;
+mod recovery;
 mod restore;
-mod salvage;
 
 pub use batches::{BatchFile, published_batches, read_batches};
 pub use examination::{check_start, examine, examine_if_outdated};
@@ -19,12 +19,13 @@ pub use node_files::{
     MAX_FILE_BYTES, NodeFileError, read_small, read_withheld, withhold_also, write_backup_record,
 };
 pub use publisher::{
-    BETTER_STORES, BucketReader, BucketTrial, CopyAccessError, CopyReport, Place, PlaceError, Progress,
-    Publisher, RollbackCheck, ServedCheckpoint, WITHHOLDING_CHECK, WITHOUT_CONDITIONS, audit_copy,
+    BETTER_STORES, BucketReader, BucketTrial, CopyAccessError, CopyReport, Destination, DestinationError,
+    PublishProgress, Publisher, RollbackCheck, ServedCheckpoint, WITHHOLDING_CHECK, WITHOUT_CONDITIONS,
+    audit_copy,
 };
+pub use recovery::{KeptData, LogCopy, LogEnd, OfflineRecovery, VerifiedBatches};
 pub use restore::{
-    Backup, Files as LogFiles, HistorySource, LostIndex, NewestHistory, Operator, OwnLog, Plan, Published,
-    ReadFailure, RebuiltIndex, Rehearsal, Remains, Restoration, RestoreError, RestoreLoss, RestoreOutcome,
-    RestoreRequest, RestoreStop, SoloNode, UsedCopy, Warn, adopt_backup, rehearse, restore,
+    Backup, DryRun, HistorySource, LogFiles, LostIndex, NewestHistory, Operator, OwnLog, Plan, Published,
+    ReadFailure, RebuiltIndex, Restoration, RestoreError, RestoreLoss, RestoreOutcome, RestoreRequest,
+    RestoreSources, RestoreStop, SoloNode, UsedCopy, Warn, adopt_backup, rehearse, restore,
 };
-pub use salvage::{KeptData, LogCopy, LogEnd, Salvage, VerifiedBatches};

@@ -17,6 +17,7 @@ mod commit;
 mod comparison;
 mod conditions;
 mod decisions;
+mod destination;
 mod directory;
 mod inspection;
 mod keys;
@@ -24,7 +25,6 @@ mod mode;
 mod offline;
 mod overwrite;
 mod photos;
-mod place;
 mod progress;
 mod redaction_list;
 mod redactions;
@@ -58,19 +58,19 @@ use tracing::warn;
 pub use audit::{CopyReport, audit_copy};
 pub use bucket_reader::{BucketReader, BucketTrial};
 pub use conditions::{BETTER_STORES, WITHOUT_CONDITIONS};
+pub use destination::{Destination, DestinationError};
 pub use offline::CopyAccessError;
-pub use place::{Place, PlaceError};
-pub use progress::Progress;
+pub use progress::PublishProgress;
 pub use progress::WITHHOLDING_CHECK;
 pub(crate) use redaction_list::{LIST, read_redactions};
 pub use rollback::RollbackCheck;
 
 use commit::Committed;
+use destination::PublishError;
 use jurat_config::Config;
 use jurat_content::PhotoLists;
 use mode::{Mode, Writers};
 use overwrite::Overwrite;
-use place::PublishError;
 use solo::Comparison;
 use source::Source;
 use upkeep::Upkeep;
@@ -109,9 +109,9 @@ pub type ServedCheckpoint = Box<dyn Fn(&LogReader) -> Result<Option<(TreeSize, A
 pub struct Publisher {
     source: Source,
     served: ServedCheckpoint,
-    place: Place,
+    place: Destination,
     interval: Duration,
-    progress: Progress,
+    progress: PublishProgress,
     /// The last published checkpoint.
     shown: Option<Arc<str>>,
     /// Rounds since the node last looked at the place.
@@ -129,7 +129,7 @@ pub struct Publisher {
 impl Publisher {
     /// Creates a publisher for the part of the log that is configured to be public.
     pub fn new(
-        place: Place,
+        place: Destination,
         config: &Config,
         log: LogReader,
         cosigners: Cosigners,
@@ -140,7 +140,7 @@ impl Publisher {
         let comparison = Comparison::new(config, &log);
         Self {
             source: Source::new(config, log, cosigners, photos),
-            progress: Progress::new(place.to_string()),
+            progress: PublishProgress::new(place.to_string()),
             served,
             place,
             interval: jurat_config::duration(interval),
@@ -155,7 +155,7 @@ impl Publisher {
     }
 
     /// Returns a handle to the publisher's progress.
-    pub fn progress(&self) -> Progress {
+    pub fn progress(&self) -> PublishProgress {
         self.progress.clone()
     }
 
@@ -259,7 +259,7 @@ impl Publisher {
 
     /// Measures the copy's disk when that is due. A request for the status can't do it, since that disk may hang.
     fn measure_disk(&mut self) {
-        if let Place::Directory(directory) = &self.place
+        if let Destination::Directory(directory) = &self.place
             && Instant::now() >= self.measurement_due
         {
             self.progress.set_disk(DiskSpace::of(&directory.path));

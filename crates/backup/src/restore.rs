@@ -2,10 +2,10 @@
 //!
 //! A restore has three steps, and only the last one writes:
 //!
-//! 1. [`Remains`] collects the sources, and verifies their checkpoints by the [`NewestHistory`].
+//! 1. [`RestoreSources`] collects the sources, and verifies their checkpoints by the [`NewestHistory`].
 //! 2. [`Restoration::survey`] compares them with each other and with the node's own data. It returns a [`Plan`] with
 //!    its losses, or the [reason](RestoreError) why the restore must stop.
-//! 3. [`Remains::restore`] applies the plan to the node's data directory.
+//! 3. [`RestoreSources::restore`] applies the plan to the node's data directory.
 //!
 //! [`restore()`] takes all three steps, for `jurat council rejoin` and the publisher's simulation. A [rehearsal](rehearse) takes
 //! the first two. `jurat log fsck --repair` replaces a [`LostIndex`] by the same plan.
@@ -25,21 +25,21 @@ mod opened;
 mod plan;
 mod published;
 mod rehearsal;
-mod remains;
 mod restoration;
 mod sequence;
+mod sources;
 
 pub use self::{
     error::{ReadFailure, RestoreError},
-    files::Files,
+    files::LogFiles,
     history::{HistorySource, NewestHistory},
     index::{LostIndex, RebuiltIndex},
     plan::{Plan, RestoreLoss},
     published::Published,
-    rehearsal::{Backup, Rehearsal, rehearse},
-    remains::Remains,
+    rehearsal::{Backup, DryRun, rehearse},
     restoration::{OwnLog, Restoration, SoloNode, UsedCopy},
     sequence::{Operator, RestoreOutcome, RestoreRequest, RestoreStop, adopt_backup, restore},
+    sources::RestoreSources,
 };
 
 /// Receives the warnings about sources that a restore can do without.

@@ -9,6 +9,6 @@ mod stored_batch;
 pub use pages::{PageSettings, PinnedAttestor, PinnedFederation, PinnedKey, policies_of};
 pub use photos::{
     PhotoLists, row_of,
-    tags::{EntryTags, Filter},
+    tags::{EntryFilter, EntryTags},
 };
 pub use stored_batch::{StoredBatch, stored_batches};

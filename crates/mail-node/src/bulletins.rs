@@ -1,7 +1,6 @@
 //! Access to the bulletins, mail and gates of a running node. All changes are jobs for one thread.
 
 mod answers;
-mod company;
 mod council_price;
 mod drafts;
 mod exchange_thread;
@@ -18,13 +17,14 @@ mod owner_events;
 mod owner_http;
 mod owner_streams;
 mod owner_tcp;
+mod peers;
 mod queue;
 pub(crate) mod reader_requests;
 mod recipients;
 pub(crate) mod refusal;
+mod role;
 mod rows;
 mod secret_files;
-mod standing;
 mod startup;
 mod storage_keys;
 mod streams;
@@ -53,7 +53,6 @@ use tokio::sync::{oneshot, watch};
 use zeroize::Zeroizing;
 
 use answers::AnswerCache;
-pub(crate) use company::guest_standing;
 use exchange_thread::ExchangeThread;
 use files::{Files, Staged};
 pub use gate_requests::{
@@ -62,11 +61,12 @@ pub use gate_requests::{
 pub use letters::{LetterJson, OrderedJson, SentJson};
 pub use owner::{OwnerAnswer, OwnerRequest, socket};
 pub use owner_access::OwnerAccess;
+pub(crate) use peers::guest_standing;
 use queue::{Job, Queue};
 use reader_requests::{ReaderAnswer, ReaderRequest};
 use refusal::{OwnerRefusal, Unavailable};
+pub use role::NodeRole;
 pub(crate) use rows::{Row, row_of};
-pub use standing::Standing;
 pub use startup::MailStartError;
 pub(crate) use streams::{LastSeen, MAX_STREAMS, MAX_STREAMS_OF_ONE, StreamItem, StreamQueue};
 pub(crate) use thefts::reports_theft;

@@ -19,7 +19,7 @@ use tokio::{
     time::sleep,
 };
 
-use crate::bulletins::{Bulletins, MailStartError, OwnerAccess, Standing};
+use crate::bulletins::{Bulletins, MailStartError, NodeRole, OwnerAccess};
 pub use contacts::{ContactAlarm, Contacts};
 use courier::Courier;
 pub use followed_log::FollowedLog;
@@ -75,7 +75,7 @@ impl Guest {
         GapMark::of(dir).adopt(config)?;
         let access = OwnerAccess::bind(config)?;
         let owner = (config.name.to_string(), guest.key.clone());
-        let (bulletins, thread) = Bulletins::start(dir, board, owner, Standing::Guest(guest.clone()))?;
+        let (bulletins, thread) = Bulletins::start(dir, board, owner, NodeRole::Guest(guest.clone()))?;
         let owner = tokio::spawn(access.serve(dir.path(), bulletins.clone(), stop.clone())?);
         let address = data_encoding::HEXLOWER.encode(guest.key.verifying_key().as_bytes());
         tracing::info!(address, "this node is a guest");

@@ -7,12 +7,12 @@ mod guest;
 mod http;
 
 pub use bulletins::{
-    Bulletins, GateAnswer, GateJson, GateRequest, LetterJson, MailStartError, NoteJson, OrderedJson,
-    OutcomeJson, OwnerAccess, OwnerAnswer, OwnerRequest, PlacedNoteJson, PostedJson, SentJson, Standing,
+    Bulletins, GateAnswer, GateJson, GateRequest, LetterJson, MailStartError, NodeRole, NoteJson,
+    OrderedJson, OutcomeJson, OwnerAccess, OwnerAnswer, OwnerRequest, PlacedNoteJson, PostedJson, SentJson,
     files::{FileContent, FileError, Files, MAX_CHUNKS_AT_ONCE, files_dir, intact_chunks, write_chunks},
     health::{Health, LossJson, SentReport, TroubledReader},
     lost_keys::lost_keys,
-    reader_requests::{HeldFile, HeldNote, Outlook, ReaderAnswer, ReaderRequest, Selection},
+    reader_requests::{HeldFile, HeldNote, ReaderAnswer, ReaderRequest, Selection, SendStatus},
     refusal::{OwnerRefusal, Unavailable},
     socket as owner_socket,
     thefts::marked_name,

@@ -22,9 +22,9 @@ use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use crate::MAX_FILE_NAME_BYTES;
-pub use courier::{Courier, FileMessage};
+pub use courier::{BlobTransfer, FileMessage};
 pub use payment::{NotPaid, Payment};
-pub use shelf::{Account, Addressee, FileRecord, FileState, Need, Offer, Shelf, Sweep};
+pub use shelf::{Account, Addressee, BlobStore, FileRecord, FileState, Need, Offer, Sweep};
 
 /// Size of the content of a chunk, in bytes.
 pub const CHUNK_BYTES: usize = 32 << 10;

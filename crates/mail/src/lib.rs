@@ -12,12 +12,12 @@ mod sealed_rows;
 mod secrets;
 
 pub use bulletins::guests::{
-    Custody, Errand, GuestStanding, NotHosted, Reply, Session, Ticket, TicketError, Visit,
+    Custody, GuestRequest, GuestStanding, MailPoll, NotHosted, Reply, Session, Ticket, TicketError,
 };
 pub use bulletins::{BulletinEffects, BulletinExchange, BulletinMessage, ExchangeCounts, PersistedPosting};
 pub use files::{
-    Account, Addressee, Attachment, CHUNK_BYTES, Courier, FileId, FileMessage, FileRecord, FileSealer,
-    FileState, MAX_FILE_BYTES, Need, NotPaid, Offer, Payment, SEALED_CHUNK_BYTES, Shelf, Sweep, Tally,
+    Account, Addressee, Attachment, BlobStore, BlobTransfer, CHUNK_BYTES, FileId, FileMessage, FileRecord,
+    FileSealer, FileState, MAX_FILE_BYTES, Need, NotPaid, Offer, Payment, SEALED_CHUNK_BYTES, Sweep, Tally,
 };
 pub use gates::{
     AnswerLetter, GateChange, GateCounts, GateExchange, GateNote, GateRow, GateState, GateView, ITEM_LIFE,

@@ -46,7 +46,7 @@ pub(crate) use self::{
 };
 use self::{
     contact::Contact,
-    filings::Filings,
+    filings::ReplayCache,
     inbox::Filed,
     messages::MAX_REMEMBERED_MESSAGES,
     names::Names,
@@ -166,7 +166,7 @@ pub struct MailExchange {
     parts: BTreeMap<([u8; 32], Digest), BTreeMap<u16, Digest>>,
     /// The room taken by unread letters, for each member that wrote them.
     unread_shares: Shares,
-    filed: Filings,
+    filed: ReplayCache,
     sent: SentLetters,
     /// The checks of messages from non-members, and the memory of those that came.
     messages: Inbox,
@@ -223,7 +223,7 @@ impl MailExchange {
             inbox: BTreeMap::new(),
             parts: BTreeMap::new(),
             unread_shares: Shares::default(),
-            filed: Filings::default(),
+            filed: ReplayCache::default(),
             sent: SentLetters::default(),
             messages,
             max_messages: MAX_UNREAD_MESSAGES,

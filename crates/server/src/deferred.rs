@@ -18,7 +18,7 @@ use tokio::{
 };
 use tracing::{info, warn};
 
-use self::{enrolment::Progress, kept::KeptOperations};
+use self::{enrolment::EnrolmentProgress, kept::KeptOperations};
 use crate::http::Shared;
 use jurat_config::{Config, Enrolment};
 
@@ -87,7 +87,11 @@ async fn enrol(shared: Arc<Shared>, config: Arc<Config>) {
                 let is_settled = settled == Some(modified);
                 (
                     modified,
-                    if is_settled { Progress::default() } else { enrolment::progress(&shared, &config) },
+                    if is_settled {
+                        EnrolmentProgress::default()
+                    } else {
+                        enrolment::progress(&shared, &config)
+                    },
                 )
             }
         };

@@ -4,7 +4,7 @@ use jurat_client::outgoing::TlsError;
 use jurat_http::ListenError;
 use jurat_store::{BulletinStoreError, DataDirError, LogError};
 
-use jurat_backup::PlaceError;
+use jurat_backup::DestinationError;
 use jurat_config::{ConfigError, DataError};
 use jurat_mail_node::MailStartError;
 
@@ -65,8 +65,8 @@ impl From<TlsError> for RunError {
     }
 }
 
-impl From<PlaceError> for RunError {
-    fn from(error: PlaceError) -> Self {
+impl From<DestinationError> for RunError {
+    fn from(error: DestinationError) -> Self {
         ConfigError::from(error).into()
     }
 }

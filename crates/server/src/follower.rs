@@ -44,7 +44,7 @@ use super::{
 };
 use copy::{Copy, keep_copying};
 use jurat_api::status_json::Status;
-use jurat_backup::{Place, Progress, Publisher};
+use jurat_backup::{Destination, PublishProgress, Publisher};
 use jurat_config::{Config, DataWatch, LastRun, duration, last_stop, tell_conversion};
 use jurat_content::PhotoLists;
 use jurat_engine::version;
@@ -68,7 +68,7 @@ pub(crate) struct Following {
     pub(crate) witness: NodeWitness,
     pub(crate) mirrors: Mirrors,
     /// Progress of publishing, if the node publishes its copy.
-    pub(crate) publishing: Option<Progress>,
+    pub(crate) publishing: Option<PublishProgress>,
     pub(crate) council: CouncilNodes,
     pub(crate) contacts: Contacts,
     pub(crate) bodies: Bodies,
@@ -92,7 +92,7 @@ pub(crate) async fn run_follower(
     config.check_private()?;
     let outgoing = Outgoing::new(&config.outgoing.of_client(), config.mirror.timeout())?;
     reach_proxy(&config.outgoing).await?;
-    let place = Place::of(&config, &outgoing)?;
+    let place = Destination::of(&config, &outgoing)?;
     let followed_log = config.followed().ok().flatten();
     let mirrors = Mirrors::following(followed_log, config.mirrors.clone(), &config.mirror, outgoing.clone());
     let log = followed(&config, &mirrors)?;
@@ -230,7 +230,7 @@ fn check_files(config: &Config, seed: Option<&Seed>) -> Result<String, RunError>
     jurat_config::Restored::check(config)?;
     config.check_private()?;
     let outgoing = Outgoing::new(&config.outgoing.of_client(), config.mirror.timeout())?;
-    Place::of(config, &outgoing)?;
+    Destination::of(config, &outgoing)?;
     let mirrors = Mirrors::new(config.mirrors.clone(), &config.mirror, outgoing);
     config.checkpoint_policy()?;
     let log = followed(config, &mirrors)?;
@@ -333,7 +333,7 @@ impl Following {
         alarms.extend(self.contacts.alarm().map(Alarm::from));
         alarms.extend(self.log.alarms());
         let of_copies = [
-            self.publishing.as_ref().and_then(Progress::alarm),
+            self.publishing.as_ref().and_then(PublishProgress::alarm),
             self.waits_for.borrow().clone(),
             self.shown().and_then(|log| log.error).map(|error| format!("the log is not mirrored: {error}")),
         ];

@@ -22,14 +22,14 @@ use crate::{
     sockets::{local_address, reach_proxy},
     witness::{NodeWitness, WitnessedLog, witness_named},
 };
-use jurat_backup::{Place, Publisher, RollbackCheck, examine_if_outdated};
+use jurat_backup::{Destination, Publisher, RollbackCheck, examine_if_outdated};
 use jurat_config::{
     Config, DataWatch, LastBackup, LastRun, NodeFiles, RestoreDate, Suspect, council_files, duration,
     last_run, last_stop, open_data, recover, run_mark, tell_conversion,
 };
 use jurat_content::PhotoLists;
 use jurat_http::listen;
-use jurat_mail_node::{Bulletins, MailRoutes, OwnerAccess, Standing};
+use jurat_mail_node::{Bulletins, MailRoutes, NodeRole, OwnerAccess};
 
 /// Runs a member until `stop` changes. Calls `ready` once it listens. `record` tells commands where its files are.
 pub async fn run_member(
@@ -45,7 +45,7 @@ pub async fn run_member(
     config.check_private()?;
     let outgoing = Outgoing::new(&config.outgoing.of_client(), config.mirror.timeout())?;
     let dialer = reach_proxy(&config.outgoing).await?;
-    let place = Place::of(&config, &outgoing)?;
+    let place = Destination::of(&config, &outgoing)?;
     // Before touching the disk, check that the data belongs to this node and that the node can be reached.
     examine_if_outdated(&config, &files).inspect_err(|_| tell_losses(&config))?;
     let dir = open_data(Arc::new(StdFs), &config, &files)?;
@@ -111,7 +111,7 @@ pub async fn run_member(
     let owner = (own.name.to_string(), seed.signing_key(KeyUse::Link));
     let board = (genesis.rules(), config.bulletins.limits(), &config.mail);
     let (bulletins, bulletins_thread) =
-        Bulletins::start(&dir, board, owner, Standing::Member(member.clone()))?;
+        Bulletins::start(&dir, board, owner, NodeRole::Member(member.clone()))?;
 
     let (data_watch, stop) = DataWatch::start(&config.data, stop)?;
     tokio::spawn(call_off.clone().watch(member.clone(), stopped.clone()));

@@ -51,10 +51,10 @@ pub(crate) type StoredTile = (Vec<u8>, Option<Redaction>);
 
 /// The mirrored logs of a process.
 #[derive(Clone, Debug)]
-pub(crate) struct Mirrors(Arc<Inner>);
+pub(crate) struct Mirrors(Arc<MirrorsState>);
 
 #[derive(Debug)]
-struct Inner {
+struct MirrorsState {
     dir: MirrorDir,
     times: SyncTimes,
     getter: Getter,
@@ -98,7 +98,7 @@ impl Mirrors {
             after_failure: defaults.after_failure.min(interval),
             ceiling: defaults.ceiling,
         };
-        Self(Arc::new(Inner {
+        Self(Arc::new(MirrorsState {
             dir: MirrorDir::new(Arc::new(StdFs), dir),
             times,
             getter: Getter::new(outgoing, config.timeout()),

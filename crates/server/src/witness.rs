@@ -26,10 +26,10 @@ pub const UNDATED_COSIGNATURES: &str = "/api/v1/undated-cosignatures";
 /// The witness that is part of every node. It uses the node's cosigning key, and stores its last cosigned
 /// checkpoint of each log in a directory.
 #[derive(Clone, Debug)]
-pub(crate) struct NodeWitness(Arc<Inner>);
+pub(crate) struct NodeWitness(Arc<WitnessState>);
 
 #[derive(Debug)]
-struct Inner {
+struct WitnessState {
     witness: Witness,
     dir: WitnessDir,
     log: WitnessedLog,
@@ -209,7 +209,7 @@ impl NodeWitness {
             WitnessedLog::Own(..) => 0,
         };
         let false_subjects = AtomicU64::new(known as u64);
-        Self(Arc::new(Inner { witness, dir, log, forks: AtomicU64::new(0), false_subjects }))
+        Self(Arc::new(WitnessState { witness, dir, log, forks: AtomicU64::new(0), false_subjects }))
     }
 
     /// Cosigns the checkpoint in a request. Everything from reading the last checkpoint to storing the new

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use jurat_bulletin::{BoardLimits, Rules};
 use jurat_crypto::{Digest, NetworkId, SealingKey, SigningKey};
-use jurat_mail::{BulletinExchange, Errand, Session, Ticket};
+use jurat_mail::{BulletinExchange, GuestRequest, Session, Ticket};
 use jurat_pbft::{BatchTime, Now, ReplicaId};
 use rand::{SeedableRng as _, rngs::StdRng};
 
@@ -43,7 +43,7 @@ pub(super) fn visit(input: &[u8]) -> Option<()> {
         guest.end_visit(&mut session, reply, NOW);
     } else {
         let opened = Ticket::open(input, &key(0), NETWORK, SECONDS).map(|(_, _, errand)| errand);
-        let Errand::Mail(visit) = opened.or_else(|_| jurat_codec::decode(input)).ok()? else {
+        let GuestRequest::Mail(visit) = opened.or_else(|_| jurat_codec::decode(input)).ok()? else {
             return Some(());
         };
         member.host(&key(1).verifying_key(), "fed:press".into(), visit, NOW).ok()?;
@@ -64,7 +64,7 @@ pub(super) fn visit_seeds() -> Vec<Seed> {
     let reply = member.host(&key(1).verifying_key(), "fed:press".into(), offer, NOW).expect("a reply");
     guest.end_visit(&mut session, reply.clone(), NOW);
 
-    let card = Errand::Mail(guest.begin_visit(&mut session, true, NOW).expect("a visit"));
+    let card = GuestRequest::Mail(guest.begin_visit(&mut session, true, NOW).expect("a visit"));
     let (_, sealed) = Ticket::seal(&card, (&key(1), &host), NETWORK, SECONDS, &mut StdRng::seed_from_u64(0))
         .expect("a ticket");
     vec![

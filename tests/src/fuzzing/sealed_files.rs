@@ -4,7 +4,8 @@ use jurat_bulletin::{Effort, Rules, UnixSeconds};
 use jurat_codec::EntryBytes;
 use jurat_crypto::{Digest, NetworkId, SigningKey};
 use jurat_mail::{
-    Attachment, BulletinMessage, Courier, FileId, FileMessage, FileSealer, Offer, Payment, Shelf, Tally,
+    Attachment, BlobStore, BlobTransfer, BulletinMessage, FileId, FileMessage, FileSealer, Offer, Payment,
+    Tally,
 };
 use jurat_pbft::ReplicaId;
 
@@ -22,8 +23,8 @@ pub(super) fn any(input: &[u8]) -> Option<()> {
     } else if let Some(id) = str::from_utf8(input).ok().and_then(FileId::parse) {
         assert_eq!(id.to_string().as_bytes(), input);
     } else if let Some(message) = FileMessage::of(&BulletinMessage::Mail(EntryBytes(input.into()))) {
-        let mut courier = Courier::default();
-        let mut shelf = Shelf::new(&key, 1);
+        let mut courier = BlobTransfer::default();
+        let mut shelf = BlobStore::new(&key, 1);
         courier.set_links(&[(ReplicaId(1), key)].into(), 0);
         courier.poll(&[(attachment().id, 0)], 0);
         courier.hear(

@@ -11,12 +11,12 @@ use jurat_store::LogReader;
 use tokio::sync::watch;
 
 use super::{
-    CHECKPOINT, PAGE, Place,
+    CHECKPOINT, Destination, PAGE,
     commit::{Committed, Committer, Start},
+    destination::{Fetched, PublishError, tile_at},
     inspection::{FILES_AT_ONCE, Fault, PAGES, versions_of, with_twin},
     mode::Writers,
     offline::{CopyAccessError, Offline},
-    place::{Fetched, PublishError, tile_at},
     redaction_list::{LIST, rows_in},
     source::Source,
     upkeep::Upkeep,
@@ -87,7 +87,7 @@ pub fn audit_copy(
 }
 
 struct Audit {
-    place: Place,
+    place: Destination,
     offline: Offline,
     /// The signed text of the node's latest checkpoint.
     note: Arc<str>,

@@ -15,7 +15,7 @@ use tracing::warn;
 
 use super::{
     conditions::Conditions,
-    place::{Fetched, File, PublishError, Writer, tile_at},
+    destination::{Fetched, File, PublishError, Writer, tile_at},
     store::{Request, Store},
 };
 
@@ -28,14 +28,14 @@ const WRITE_GAP: Duration = Duration::from_millis(1_100);
 pub struct Bucket {
     /// True if receipts wait for this bucket, so that its writes must take effect in their order.
     pub(super) is_synchronous: bool,
-    state: Arc<Mutex<State>>,
+    state: Arc<Mutex<BucketState>>,
     /// The store that takes the network's place.
     #[cfg(test)]
     pub(super) simulated: Option<super::simulation::Client>,
 }
 
 #[derive(Default)]
-struct State {
+struct BucketState {
     /// The partial tiles in the bucket, by path. They are removed once the full tiles are stored.
     partial: BTreeMap<String, TileCoord>,
     /// True if `partial` includes the tiles from earlier runs of the node.
@@ -57,7 +57,7 @@ impl Bucket {
         self.state().honoured.map(|(conditions, _)| conditions)
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, BucketState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

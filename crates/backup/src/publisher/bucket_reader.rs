@@ -7,10 +7,10 @@ use jurat_log::{
 };
 
 use super::{
-    CHECKPOINT, Place,
+    CHECKPOINT, Destination,
     conditions::Conditions,
+    destination::PublishError,
     offline::{CopyAccessError, Offline},
-    place::PublishError,
     s3::Connection,
     store::{Request, Store as _},
     transport::StoreError,
@@ -41,7 +41,9 @@ pub enum BucketTrial {
 impl BucketReader {
     /// Returns `None` unless the node publishes to a bucket.
     pub fn of(config: &Config) -> Result<Option<Self>, CopyAccessError> {
-        let Some((Place::Bucket(mut folder, _), offline)) = Offline::of(config)? else { return Ok(None) };
+        let Some((Destination::Bucket(mut folder, _), offline)) = Offline::of(config)? else {
+            return Ok(None);
+        };
         let connection = folder.connect(&offline.progress, offline.tasks(), &offline.stop);
         let connection = connection.map_err(|error| CopyAccessError::Failed(error.to_string()))?;
         Ok(Some(Self { connection, _offline: offline }))

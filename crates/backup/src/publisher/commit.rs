@@ -8,7 +8,7 @@
 //! 4. Replace the checkpoint, on the same condition.
 //!
 //! A tile that is in the way was left by a crash, or belongs to a clone that is about to commit. Nobody can tell which,
-//! so the writer first [voids](Void) it in the decisions. The clone then can't commit, and stops.
+//! so the writer first [voids](FenceRecord) it in the decisions. The clone then can't commit, and stops.
 //!
 //! Everything else is left to the [upkeep](super::upkeep), so that no receipt waits for it.
 
@@ -24,12 +24,12 @@ use tracing::debug;
 
 use super::{
     HISTORY, PAGE,
+    destination::{Fetched, File, PublishError, Writer, tile_at},
     mode::Writers,
-    place::{Fetched, File, PublishError, Writer, tile_at},
     redaction_list::is_current,
     redactions::Applied,
     source::{Source, end_of_run},
-    tip::{Tip, Void, file_of},
+    tip::{FenceRecord, Tip, file_of},
 };
 use crate::batches::{PUBLISHED_BATCHES, published_path};
 
@@ -207,7 +207,8 @@ fn create(
         obstacle.content.is_some()
             && !own_for(obstacle).is_some_and(|(_, own)| has_same_entries(obstacle, own))
     });
-    let voids = foreign.map(|obstacle| Void::of(&obstacle.name, obstacle.bytes(), size.value())).collect();
+    let voids =
+        foreign.map(|obstacle| FenceRecord::of(&obstacle.name, obstacle.bytes(), size.value())).collect();
     fence(writer, tip, voids)?;
 
     for mut obstacle in obstacles {
@@ -233,7 +234,7 @@ pub(super) fn has_same_entries(file: &Fetched, other: &[u8]) -> bool {
 }
 
 /// Records that some files must never be committed. Fails if another writer has committed since step 1.
-fn fence(writer: &mut dyn Writer, tip: &mut Tip, voids: Vec<Void>) -> Result<(), PublishError> {
+fn fence(writer: &mut dyn Writer, tip: &mut Tip, voids: Vec<FenceRecord>) -> Result<(), PublishError> {
     if voids.is_empty() || !writer.has_conditions() {
         return Ok(());
     }
@@ -242,7 +243,7 @@ fn fence(writer: &mut dyn Writer, tip: &mut Tip, voids: Vec<Void>) -> Result<(),
     if content.last().is_some_and(|byte| *byte != b'\n') {
         content.push(b'\n');
     }
-    content.extend(voids.iter().flat_map(Void::to_line));
+    content.extend(voids.iter().flat_map(FenceRecord::to_line));
     writer.swap(&mut tip.open, content)?;
     tip.voids.extend(voids);
     Ok(())
@@ -265,7 +266,7 @@ fn clear_leftovers(
         }
         if writer.has_conditions() {
             let end = coord.index() * TILE_WIDTH as u64 + coord.width() as u64;
-            fence(writer, tip, vec![Void::of(&file.name, file.bytes(), end)])?;
+            fence(writer, tip, vec![FenceRecord::of(&file.name, file.bytes(), end)])?;
             // A removal has no condition, so it could hit the bundle that a later round commits under this name.
             writer.swap(&mut file, Vec::new())?;
         } else {
@@ -295,7 +296,7 @@ fn store_decisions(
             let size = source.size_after(last)?.value();
             tip.voids.retain(|void| void.until > size);
         }
-        content.extend(tip.voids.iter().flat_map(Void::to_line));
+        content.extend(tip.voids.iter().flat_map(FenceRecord::to_line));
         if tip.open.content.as_ref() != Some(&content) || may_be_unsynced {
             writer.swap(&mut tip.open, content)?;
         }

@@ -7,11 +7,11 @@ use jurat_engine::Cosigners;
 use jurat_log::{Note, TreeSize};
 use jurat_store::LogError;
 
-use super::{CHECKPOINT, HISTORY, mode::Writers, place::PublishError, source::Source};
+use super::{CHECKPOINT, HISTORY, destination::PublishError, mode::Writers, source::Source};
 use crate::{
     batches::{last_decided, last_decided_below, published_batches},
     comparison::{Branch, Date, Relation, compare},
-    salvage::certified_checkpoint,
+    recovery::certified_checkpoint,
 };
 
 /// The state of a copy that is not ahead of its node.

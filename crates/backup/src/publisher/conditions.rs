@@ -9,7 +9,7 @@ use hyper::StatusCode;
 use object_store::{PutMode, UpdateVersion};
 
 use super::{
-    place::PublishError,
+    destination::PublishError,
     store::{Request, Store},
     transport::StoreError,
 };
@@ -179,7 +179,7 @@ mod tests {
     use jurat_crypto::Digest;
 
     use super::*;
-    use crate::publisher::place::Fetched;
+    use crate::publisher::destination::Fetched;
 
     /// The way in which a store treats writes to one name that arrive together.
     #[derive(Clone, Copy, PartialEq, Eq, Debug)]

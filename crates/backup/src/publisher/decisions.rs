@@ -7,7 +7,7 @@ use jurat_store::LogError;
 use tokio::sync::watch;
 
 use super::{
-    place::{PublishError, Writer},
+    destination::{PublishError, Writer},
     source::Source,
 };
 use crate::batches::{PUBLISHED_BATCHES, published_path, read_run};

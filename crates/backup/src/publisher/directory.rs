@@ -14,8 +14,8 @@ use tokio::sync::{Mutex, OwnedMutexGuard};
 
 use super::{
     CHECKPOINT,
-    place::{Fetched, File, MAX_FILE_BYTES, PublishError, Writer},
-    progress::Progress,
+    destination::{Fetched, File, MAX_FILE_BYTES, PublishError, Writer},
+    progress::PublishProgress,
 };
 
 /// Maximum number of groups of files that wait in memory. A usual round has no more.
@@ -62,7 +62,7 @@ impl Directory {
     }
 
     /// Locks the directory. With `must_exist`, nothing is created in the place of a disk that is not mounted.
-    pub(super) fn lock(&self, must_exist: bool, progress: &Progress) -> Result<Locked, PublishError> {
+    pub(super) fn lock(&self, must_exist: bool, progress: &PublishProgress) -> Result<Locked, PublishError> {
         let turn = self.turn.clone().blocking_lock_owned();
         if must_exist && self.is_missing() {
             return Err(PublishError::Missing);
@@ -92,7 +92,7 @@ pub(super) struct Locked {
     writer: MirrorWriter,
     directory: Directory,
     queued: Vec<Vec<File>>,
-    progress: Progress,
+    progress: PublishProgress,
     /// Declared last, so that the next thread finds the lock free.
     _turn: OwnedMutexGuard<()>,
 }

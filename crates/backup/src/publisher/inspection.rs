@@ -13,11 +13,11 @@ use jurat_store::LogError;
 use super::{
     CHECKPOINT, HISTORY, PAGE,
     commit::{Committed, has_same_entries},
+    destination::{Fetched, PublishError, Writer, tile_at},
     mode::Writers,
-    place::{Fetched, PublishError, Writer, tile_at},
     redaction_list::{LIST, has_rows, is_list},
     source::Source,
-    tip::{Void, file_of},
+    tip::{FenceRecord, file_of},
 };
 use crate::batches::{PUBLISHED_BATCHES, published_path, read_run};
 use jurat_config::Withheld;
@@ -257,7 +257,7 @@ impl Source {
                 return Ok(Some((Fault::Damaged, Remedy::Commit)));
             }
             let mut content = self.decisions(number, last, || Ok(file.bytes().to_vec()))?;
-            content.extend(Void::all_in(file.bytes()).flat_map(|void| void.to_line()));
+            content.extend(FenceRecord::all_in(file.bytes()).flat_map(|void| void.to_line()));
             return Ok(Some((Fault::Damaged, Remedy::Store(content))));
         }
         Ok(None)

@@ -2,7 +2,7 @@
 
 use jurat_engine::Replication;
 
-use super::{Place, Progress, commit::Committer, source::Source};
+use super::{Destination, PublishProgress, commit::Committer, source::Source};
 
 /// The writer of the present rounds. A log that grows, and a node that hands its log over, change from one to the other.
 pub(super) enum Mode {
@@ -43,12 +43,12 @@ impl Mode {
     }
 
     /// Returns true if the upkeep has asked for a round.
-    pub(super) fn has_request(&self, progress: &Progress) -> bool {
+    pub(super) fn has_request(&self, progress: &PublishProgress) -> bool {
         matches!(self, Self::Synchronous(_)) && progress.has_request()
     }
 
     /// Returns true if a synchronous copy's disk is gone. Unlike a request to a bucket, this check costs nothing.
-    pub(super) fn has_vanished(&self, place: &Place) -> bool {
-        matches!((self, place), (Self::Synchronous(_), Place::Directory(directory)) if directory.is_missing())
+    pub(super) fn has_vanished(&self, place: &Destination) -> bool {
+        matches!((self, place), (Self::Synchronous(_), Destination::Directory(directory)) if directory.is_missing())
     }
 }

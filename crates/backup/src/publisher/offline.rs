@@ -6,7 +6,7 @@ use tokio::{
     sync::watch,
 };
 
-use super::{Place, Progress};
+use super::{Destination, PublishProgress};
 use jurat_config::{Config, ConfigError, DataError};
 
 /// The reason why a command can't work on a node's copy.
@@ -26,7 +26,7 @@ pub enum CopyAccessError {
 /// The runtime, the counters and the stop signal that a node would give its publisher.
 pub(super) struct Offline {
     runtime: Runtime,
-    pub(super) progress: Progress,
+    pub(super) progress: PublishProgress,
     pub(super) stop: watch::Receiver<bool>,
     /// A dropped sender would count as a stop.
     _running: watch::Sender<bool>,
@@ -34,14 +34,14 @@ pub(super) struct Offline {
 
 impl Offline {
     /// Returns `None` if the node doesn't publish.
-    pub(super) fn of(config: &Config) -> Result<Option<(Place, Self)>, CopyAccessError> {
+    pub(super) fn of(config: &Config) -> Result<Option<(Destination, Self)>, CopyAccessError> {
         let outgoing = Outgoing::new(&config.outgoing.of_client(), config.mirror.timeout());
-        let place = outgoing.map_err(ConfigError::from).and_then(|it| Ok(Place::of(config, &it)?));
+        let place = outgoing.map_err(ConfigError::from).and_then(|it| Ok(Destination::of(config, &it)?));
         let Some(place) = place.map_err(DataError::from)? else { return Ok(None) };
         // A handle can't drive the sockets of a runtime without workers.
         let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
         let (running, stop) = watch::channel(false);
-        let progress = Progress::new(place.to_string());
+        let progress = PublishProgress::new(place.to_string());
         Ok(Some((place, Self { runtime, progress, stop, _running: running })))
     }
 

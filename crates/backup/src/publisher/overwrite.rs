@@ -10,9 +10,9 @@ use tokio::sync::watch;
 use tracing::{info, warn};
 
 use super::{
-    CHECKPOINT, Progress,
+    CHECKPOINT, PublishProgress,
+    destination::{PublishError, Writer},
     mode::Mode,
-    place::{PublishError, Writer},
     redaction_list::{LIST, is_list, legible_rows_in, rows_in},
     redactions::Applied,
     source::{Source, end_of_run},
@@ -35,7 +35,7 @@ impl Overwrite<'_> {
         &self,
         source: &mut Source,
         writer: &mut dyn Writer,
-        progress: &Progress,
+        progress: &PublishProgress,
         stop: &watch::Receiver<bool>,
     ) -> Result<TreeSize, PublishError> {
         let origin = self.checkpoint.origin();

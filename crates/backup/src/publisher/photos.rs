@@ -15,8 +15,8 @@ use jurat_photo::{Row, Rows};
 use jurat_trust::KeyBytes;
 
 use super::{
+    destination::{Fetched, PublishError, Writer},
     inspection::Fault,
-    place::{Fetched, PublishError, Writer},
     source::Source,
 };
 use jurat_content::{PhotoLists, row_of};

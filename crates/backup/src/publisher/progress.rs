@@ -26,7 +26,7 @@ const MAX_NOTED: usize = 256;
 
 /// A handle to the progress. The publisher's threads update it, and request handlers read it.
 #[derive(Clone, Debug)]
-pub struct Progress(Arc<Mutex<Report>>, Arc<Mutex<Notes>>);
+pub struct PublishProgress(Arc<Mutex<PublishReport>>, Arc<Mutex<Notes>>);
 
 /// The files and entries that one thread notes for another.
 #[derive(Default, Debug)]
@@ -41,7 +41,7 @@ struct Notes {
 
 /// Progress and counters of publishing since the start of the node.
 #[derive(Clone, Debug)]
-pub struct Report {
+pub struct PublishReport {
     /// The part that `/status` shows.
     pub status: PublishingStatus,
     /// Time of the last success, in seconds since the Unix epoch; 0 before the first.
@@ -70,18 +70,18 @@ pub struct Report {
     behind_since: Option<Instant>,
 }
 
-impl Report {
+impl PublishReport {
     /// Returns the time for which the node has been trying to bring the copy up to date.
     pub fn lag(&self) -> Option<Duration> {
         self.behind_since.map(|since| since.elapsed())
     }
 }
 
-impl Progress {
+impl PublishProgress {
     pub(super) fn new(to: String) -> Self {
         let status =
             PublishingStatus { to, log_size: None, last_success: None, last_error: None, failures: 0 };
-        let report = Report {
+        let report = PublishReport {
             status,
             last_success: 0,
             files: 0,
@@ -100,7 +100,7 @@ impl Progress {
     }
 
     /// Returns the current progress.
-    pub fn report(&self) -> Report {
+    pub fn report(&self) -> PublishReport {
         self.lock().clone()
     }
 
@@ -250,7 +250,7 @@ impl Progress {
         self.1.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn lock(&self) -> MutexGuard<'_, Report> {
+    fn lock(&self) -> MutexGuard<'_, PublishReport> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

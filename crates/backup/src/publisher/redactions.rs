@@ -11,7 +11,7 @@ use jurat_log::{
 };
 
 use super::{
-    place::{Fetched, PublishError, Writer},
+    destination::{Fetched, PublishError, Writer},
     redaction_list::{Rows, is_current, is_list, list_of, rows_in},
     source::Source,
 };

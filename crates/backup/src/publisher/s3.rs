@@ -13,9 +13,9 @@ use object_store::{
 use tokio::{runtime::Handle, sync::watch, task::JoinSet, time::sleep};
 
 use super::{
+    destination::{Fetched, PublishError},
     keys::Keys,
-    place::{Fetched, PublishError},
-    progress::Progress,
+    progress::PublishProgress,
     store::{Request, Store},
     transport::{Endpoint, StoreError, Transport},
 };
@@ -27,14 +27,14 @@ const AT_ONCE: usize = 16;
 
 /// The address and the credentials of a folder.
 #[derive(Clone)]
-pub struct Folder {
+pub struct BucketFolder {
     pub(super) endpoint: Endpoint,
     config: PublishConfig,
     /// The client of the last round with its keys. It holds on to the temporary keys of a role.
     last: Option<(Keys, AmazonS3)>,
 }
 
-impl Folder {
+impl BucketFolder {
     pub(super) const fn new(config: PublishConfig, endpoint: Endpoint) -> Self {
         Self { endpoint, config, last: None }
     }
@@ -42,7 +42,7 @@ impl Folder {
     /// Returns a connection with the present keys.
     pub(super) fn connect(
         &mut self,
-        progress: &Progress,
+        progress: &PublishProgress,
         tasks: &Handle,
         stop: &watch::Receiver<bool>,
     ) -> Result<Connection, PublishError> {
@@ -56,7 +56,7 @@ impl Folder {
         Ok(Connection { client, tasks: tasks.clone(), stop: stop.clone() })
     }
 
-    fn build(&self, keys: &Keys, progress: &Progress) -> Result<AmazonS3, Error> {
+    fn build(&self, keys: &Keys, progress: &PublishProgress) -> Result<AmazonS3, Error> {
         let transport = Transport { endpoint: self.endpoint.clone(), progress: progress.clone() };
         keys.builder()
             // In this style the library appends names to the endpoint, which may have the bucket in its host or its path.
@@ -72,7 +72,7 @@ impl Folder {
     }
 }
 
-impl fmt::Display for Folder {
+impl fmt::Display for BucketFolder {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.endpoint.url.preferred())
     }
@@ -135,7 +135,7 @@ impl Store for Connection {
 #[derive(Clone)]
 struct Client {
     store: AmazonS3,
-    progress: Progress,
+    progress: PublishProgress,
 }
 
 impl Client {

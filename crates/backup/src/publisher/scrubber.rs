@@ -64,7 +64,7 @@ pub(super) struct Scrubber {
     number: u64,
     steps: u32,
     due: Instant,
-    doubts: BTreeMap<String, Doubt>,
+    doubts: BTreeMap<String, SuspectFile>,
     revisit_due: Instant,
     /// True if the last files were doubtful ones, and not those of the pass.
     is_revisit: bool,
@@ -106,7 +106,7 @@ impl Walk {
 }
 
 /// A file that was flawed or unreadable, or that a late request may yet change.
-struct Doubt {
+struct SuspectFile {
     since: Instant,
     due: Instant,
     /// The time until which a late request may arrive.
@@ -254,13 +254,13 @@ impl Scrubber {
         }
     }
 
-    fn doubt(&mut self, name: &str, now: Instant) -> Option<&mut Doubt> {
+    fn doubt(&mut self, name: &str, now: Instant) -> Option<&mut SuspectFile> {
         let key = key_of(name);
         if self.doubts.len() >= MAX_DOUBTS && !self.doubts.contains_key(&key) {
             return None;
         }
         let due = now + REVISIT_AFTER[0];
-        let new = Doubt { since: now, due, watched_until: now, failures: 0, failure: String::new() };
+        let new = SuspectFile { since: now, due, watched_until: now, failures: 0, failure: String::new() };
         Some(self.doubts.entry(key).or_insert(new))
     }
 

@@ -42,13 +42,13 @@ pub(super) use self::store::Client;
 use self::{
     backup::NodeBackup,
     node::{Batch, Bug, Identity, Node},
-    reader::{CopiedLog, Tiles},
+    reader::{CloudTiles, ReferenceLog},
     restore::Restored,
     store::{Cloud, Files, Provider},
 };
 use super::{
     CHECKPOINT,
-    place::{PublishError, tile_at},
+    destination::{PublishError, tile_at},
     redaction_list::{LIST, rows_in},
 };
 
@@ -221,10 +221,10 @@ impl World {
     }
 
     /// Reads the copy without the code of the restore.
-    fn read<T>(&self, read: impl FnOnce(&CopiedLog<'_>) -> Result<T, String>) -> Result<T, String> {
+    fn read<T>(&self, read: impl FnOnce(&ReferenceLog<'_>) -> Result<T, String>) -> Result<T, String> {
         let state = self.cloud.state();
-        let tiles = Tiles { files: &state.files, is_bucket: state.disk.is_none() };
-        read(&CopiedLog::open(tiles, &self.blank.identity.history)?)
+        let tiles = CloudTiles { files: &state.files, is_bucket: state.disk.is_none() };
+        read(&ReferenceLog::open(tiles, &self.blank.identity.history)?)
     }
 
     /// Restores the log, and compares the result with what the independent reader finds in the copy. The restore gets a copy

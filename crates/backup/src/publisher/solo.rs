@@ -20,12 +20,12 @@ use tokio::{
 };
 
 use super::{
-    CHECKPOINT, Place, Publisher, RollbackCheck,
+    CHECKPOINT, Destination, Publisher, RollbackCheck,
     comparison::Found,
     conditions::Conditions,
     decisions::OpenFile,
+    destination::PublishError,
     mode::{Mode, Writers},
-    place::PublishError,
     source::Source,
     upkeep::Upkeep,
 };
@@ -162,8 +162,8 @@ impl Publisher {
     /// Leaves a mark for `jurat doctor` if the copy's store has no atomic conditional writes, and removes it otherwise.
     fn note_trial(&mut self) {
         let has_conditions = match &self.place {
-            Place::Bucket(_, bucket) => bucket.honoured().map(Conditions::are_safe),
-            Place::Directory(_) => Some(true),
+            Destination::Bucket(_, bucket) => bucket.honoured().map(Conditions::are_safe),
+            Destination::Directory(_) => Some(true),
         };
         if let Some(has_conditions) = has_conditions
             && !std::mem::replace(&mut self.comparison.has_noted_trial, true)
@@ -279,7 +279,7 @@ impl Publisher {
         match &self.place {
             _ if !self.must_exist() => TreeSize::EMPTY,
             // A shorter copy on another file system may lie under the mount point, on the node's own disk.
-            Place::Directory(directory) if directory.device() != self.comparison.device => {
+            Destination::Directory(directory) if directory.device() != self.comparison.device => {
                 self.comparison.reached.max(one)
             }
             // A late request or a snapshot can take a copy back, and the next round fills it again.
@@ -312,7 +312,7 @@ impl Publisher {
         let Some(replication) = &self.source.replication else { return };
         self.comparison.is_new_log = false;
         self.comparison.reached = size;
-        if let Place::Directory(directory) = &self.place {
+        if let Destination::Directory(directory) = &self.place {
             self.comparison.device = self.comparison.device.or_else(|| directory.device());
         }
         self.comparison.new_copy.consume();

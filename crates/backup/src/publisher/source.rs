@@ -15,15 +15,15 @@ use tokio::sync::watch;
 use super::{
     HISTORY, PAGE, STORED,
     decisions::OpenFile,
+    destination::{File, PublishError, Writer},
     mode::Writers,
     photos::PhotoFiles,
-    place::{File, PublishError, Writer},
     redaction_list::Rows,
     redactions::Applied,
 };
 use crate::{
     comparison::{Branch, Date, Relation, compare},
-    salvage::certified_checkpoint,
+    recovery::certified_checkpoint,
 };
 use jurat_config::{Config, Withheld, WithheldFile};
 use jurat_content::{PageSettings, PhotoLists};

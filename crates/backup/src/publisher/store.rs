@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use object_store::PutMode;
 
-use super::place::{Fetched, PublishError};
+use super::destination::{Fetched, PublishError};
 
 /// A request about one file.
 #[derive(Clone, Debug)]

@@ -9,8 +9,8 @@ use jurat_store::LogError;
 
 use super::{
     CHECKPOINT,
+    destination::{Fetched, PublishError, Writer},
     mode::Writers,
-    place::{Fetched, PublishError, Writer},
     redaction_list::LIST,
     source::Source,
 };
@@ -30,7 +30,7 @@ pub(super) struct Tip {
     pub(super) number: u64,
     /// The sequence of the last committed batch.
     pub(super) decided: u64,
-    pub(super) voids: Vec<Void>,
+    pub(super) voids: Vec<FenceRecord>,
 }
 
 /// A line among the decisions that bars a file from being committed, because another writer is replacing it.
@@ -39,13 +39,13 @@ pub(super) struct Tip {
 /// while the replacement is still on its way. The line holds even if both writers are gone, since nobody can know that.
 /// A restored log doesn't meet it by repeating the lost node's entries, because the record of its restoration comes first.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Void {
+pub(super) struct FenceRecord {
     /// The size from which the committed log itself rules the file out, so that the line can go.
     pub(super) until: u64,
     digest: Digest,
 }
 
-impl Void {
+impl FenceRecord {
     pub(super) fn of(name: &str, content: &[u8], until: u64) -> Self {
         Self { until, digest: digest_of(name, content) }
     }
@@ -105,7 +105,7 @@ impl Source {
             let file = take(&published_path(number))?;
             let last = self.last_own_batch(number, file.bytes())?;
             decided = decided.max(last);
-            for void in Void::all_in(file.bytes()) {
+            for void in FenceRecord::all_in(file.bytes()) {
                 if !voids.contains(&void) {
                     voids.push(void);
                 }

@@ -17,7 +17,7 @@ use object_store::{
 };
 use tokio::time::{sleep, timeout};
 
-use super::progress::Progress;
+use super::progress::PublishProgress;
 
 /// Maximum size of an answer in bytes: that of a bundle, which is larger than any page.
 const MAX_ANSWER_BYTES: usize = TILE_WIDTH * (2 + MAX_ENTRY_BYTES);
@@ -64,13 +64,13 @@ pub(super) struct Endpoint {
 #[derive(Clone, Debug)]
 pub(super) struct Transport {
     pub(super) endpoint: Endpoint,
-    pub(super) progress: Progress,
+    pub(super) progress: PublishProgress,
 }
 
 /// A write that may still take effect. It is reported if it is dropped before the store has responded.
 struct Unanswered<'a> {
     name: Option<String>,
-    progress: &'a Progress,
+    progress: &'a PublishProgress,
 }
 
 impl Drop for Unanswered<'_> {

@@ -15,10 +15,10 @@ use tokio::{runtime::Handle, sync::watch, time::timeout};
 use tracing::warn;
 
 use super::{
-    Place, Progress,
+    Destination, PublishProgress,
     commit::{Committed, Start},
+    destination::{PublishError, Writer},
     inspection::{FILES_AT_ONCE, Flaw, Repair, versions_of},
-    place::{PublishError, Writer},
     redaction_list::LIST,
     scrubber::{Scrubber, key_of},
     source::Source,
@@ -34,7 +34,7 @@ const PROBLEM_AFTER: u32 = 3;
 /// The upkeep of one copy.
 pub(super) struct Upkeep {
     source: Source,
-    progress: Progress,
+    progress: PublishProgress,
     scrubber: Scrubber,
     /// The start of the rounds that the upkeep follows, and the size up to which it has done so.
     reached: Option<(Start, TreeSize)>,
@@ -46,7 +46,7 @@ pub(super) struct Upkeep {
 }
 
 impl Upkeep {
-    pub(super) fn new(source: Source, progress: Progress, now: Instant, entropy: u32) -> Self {
+    pub(super) fn new(source: Source, progress: PublishProgress, now: Instant, entropy: u32) -> Self {
         Self {
             source,
             progress,
@@ -62,7 +62,7 @@ impl Upkeep {
     /// Follows the rounds until their sender is dropped, and rests while it has `None`. `deadline` ends its requests.
     pub(super) fn start(
         mut self,
-        mut place: Place,
+        mut place: Destination,
         mut rounds: watch::Receiver<Option<Committed>>,
         deadline: watch::Receiver<bool>,
     ) -> io::Result<JoinHandle<()>> {
@@ -262,7 +262,7 @@ impl Upkeep {
 /// Repairs files, or asks for a round that does. Returns false if nothing can be written before that round.
 fn repair(
     source: &mut Source,
-    progress: &Progress,
+    progress: &PublishProgress,
     writer: &mut dyn Writer,
     flaws: Vec<Flaw>,
     round: &Committed,

@@ -7,8 +7,8 @@ use jurat_store::DiskError;
 use tracing::warn;
 
 use super::{
+    destination::{PublishError, Writer},
     inspection::FILES_AT_ONCE,
-    place::{PublishError, Writer},
     redaction_list::rows_in,
     source::Source,
     tip::Tip,

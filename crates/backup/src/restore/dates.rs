@@ -5,10 +5,10 @@ use jurat_council::CouncilHistory;
 use jurat_log::{BatchStamp, Note, UnixMillis};
 
 use super::{
-    Remains, SoloNode,
+    RestoreSources, SoloNode,
     files::{Folder, latest},
 };
-use crate::salvage::certified_checkpoint;
+use crate::recovery::certified_checkpoint;
 use jurat_config::Restored;
 
 /// Returns the latest time in a certified checkpoint. An idle node keeps renewing its cosignature.
@@ -20,9 +20,9 @@ pub(super) fn signed_time(note: &Note, history: &CouncilHistory) -> Option<UnixM
     cosigned.max(BatchStamp::of(&checkpoint).ok().flatten().map(|stamp| stamp.time))
 }
 
-/// Returns the newest time in the remains, the node's own data and the mark of its backup.
-pub(super) fn newest_time(node: &SoloNode<'_>, remains: &Remains) -> Option<UnixMillis> {
+/// Returns the newest time in the sources, the node's own data and the mark of its backup.
+pub(super) fn newest_time(node: &SoloNode<'_>, sources: &RestoreSources) -> Option<UnixMillis> {
     let own = Folder::at(&node.config.data.join("log")).and_then(|tiles| latest(&tiles)).ok();
-    let signed = remains.notes.iter().chain(&own).filter_map(|note| signed_time(note, node.history)).max();
+    let signed = sources.notes.iter().chain(&own).filter_map(|note| signed_time(note, node.history)).max();
     signed.max(Restored::of(node.config).and_then(|mark| parse_rfc3339(&mark.time)).map(UnixMillis))
 }

@@ -18,7 +18,7 @@ use super::ReadFailure;
 use crate::{
     batches::published_batches,
     publisher::{BucketReader, LIST, read_redactions},
-    salvage::certified_checkpoint,
+    recovery::certified_checkpoint,
 };
 
 /// Maximum size of a bundle, in bytes.
@@ -31,7 +31,7 @@ const MAX_LIST_BYTES: usize = 16 << 20;
 const DISK_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The files of one copy of a log.
-pub trait Files {
+pub trait LogFiles {
     /// Returns the file at a path such as `checkpoint`, or `None` if it doesn't exist. More than `limit` bytes are an error.
     fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, ReadFailure>;
 
@@ -42,7 +42,7 @@ pub trait Files {
 }
 
 /// Returns the checkpoint that a copy shows, unverified.
-pub(super) fn latest(files: &dyn Files) -> Result<Note, ReadFailure> {
+pub(super) fn latest(files: &dyn LogFiles) -> Result<Note, ReadFailure> {
     let invalid = |error: &dyn std::error::Error| ReadFailure::Invalid(format!("the checkpoint: {error}"));
     let bytes = files.get("checkpoint", MAX_NOTE_BYTES)?;
     let bytes = bytes.ok_or_else(|| ReadFailure::Unreadable("there is no checkpoint".into()))?;
@@ -55,7 +55,7 @@ pub(super) fn latest(files: &dyn Files) -> Result<Note, ReadFailure> {
 
 /// Returns the checkpoint of the batch with a sequence in a copy's decisions, if the council has certified it.
 pub(super) fn decided_checkpoint(
-    files: &dyn Files,
+    files: &dyn LogFiles,
     sequence: u64,
     history: &CouncilHistory,
 ) -> Option<Checkpoint> {
@@ -64,7 +64,7 @@ pub(super) fn decided_checkpoint(
 }
 
 /// Returns the rows in a copy's list of redactions.
-pub(super) fn redactions(files: &dyn Files) -> Result<Vec<RedactedEntry>, ReadFailure> {
+pub(super) fn redactions(files: &dyn LogFiles) -> Result<Vec<RedactedEntry>, ReadFailure> {
     let Some(json) = files.get(LIST, MAX_LIST_BYTES)? else { return Ok(Vec::new()) };
     read_redactions(&json).map_err(|error| ReadFailure::Invalid(format!("{LIST} is damaged: {error}")))
 }
@@ -75,9 +75,9 @@ pub(super) fn is_hash_tile(path: &str) -> bool {
 }
 
 /// The tiles in some files. A bundle with a withheld or erased entry is read from its version with stand-ins.
-pub(super) struct Tiles(pub(super) Rc<dyn Files>);
+pub(super) struct Tiles(pub(super) Rc<dyn LogFiles>);
 
-impl Files for Tiles {
+impl LogFiles for Tiles {
     fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, ReadFailure> {
         let found = self.0.get(path, limit)?;
         match path.parse::<TileCoord>() {
@@ -118,7 +118,7 @@ impl Folder {
     }
 }
 
-impl Files for Folder {
+impl LogFiles for Folder {
     fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, ReadFailure> {
         self.runtime.block_on(self.getter.get_exact(&self.place, path, limit)).map_err(|error| {
             ReadFailure::Unreadable(format!("can't read the log at {}: {}", self.place, error.failure.error))
@@ -126,7 +126,7 @@ impl Files for Folder {
     }
 }
 
-impl Files for BucketReader {
+impl LogFiles for BucketReader {
     fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, ReadFailure> {
         self.file(path, limit).map_err(ReadFailure::Unreadable)
     }
@@ -138,7 +138,7 @@ impl Files for BucketReader {
 
 /// Several copies, read as one. Each file comes from the first copy that has it.
 #[derive(Clone, Default)]
-pub(super) struct Pool(pub(super) Vec<Rc<dyn Files>>);
+pub(super) struct Pool(pub(super) Vec<Rc<dyn LogFiles>>);
 
 impl Pool {
     /// Returns the pool once with each copy in front, since the first file that is found may be damaged.
@@ -151,7 +151,7 @@ impl Pool {
     }
 }
 
-impl Files for Pool {
+impl LogFiles for Pool {
     fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, ReadFailure> {
         Ok(self.0.iter().find_map(|files| files.get(path, limit).ok()?))
     }

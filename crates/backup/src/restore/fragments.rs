@@ -7,7 +7,7 @@ use jurat_log::{
 };
 
 use super::{
-    Files,
+    LogFiles,
     files::{BUNDLES_AT_ONCE, MAX_BUNDLE_BYTES},
 };
 
@@ -75,7 +75,7 @@ pub(super) fn is_item_of(item: &[u8], index: u64, leaf: &Digest) -> bool {
 
 /// Returns those of some versions of a bundle that a copy has, the last first, and then those with stand-ins.
 pub(super) fn versions<'a>(
-    files: &'a dyn Files,
+    files: &'a dyn LogFiles,
     wanted: &'a [TileCoord],
 ) -> impl Iterator<Item = (TileCoord, Vec<u8>)> {
     [TileCoord::path, redacted_path].into_iter().flat_map(move |path_of: fn(TileCoord) -> String| {

@@ -14,7 +14,7 @@ use jurat_log::{
 };
 
 use super::{
-    Files, ReadFailure,
+    LogFiles, ReadFailure,
     files::{MAX_BUNDLE_BYTES, Pool, Tiles, latest},
     fragments::versions,
     guesses::{Reading, combinations, guesses, readings},
@@ -56,7 +56,7 @@ impl SpareTree {
     }
 
     /// Opens the log with the computed hashes, and with the bundles in some files.
-    pub(super) fn open(&self, bundles: &Rc<dyn Files>) -> Option<LogReader<Tiles>> {
+    pub(super) fn open(&self, bundles: &Rc<dyn LogFiles>) -> Option<LogReader<Tiles>> {
         let open = |tree: &Rc<ComputedTree>| {
             let files = Repaired { tree: tree.clone(), bundles: bundles.clone() };
             LogReader::open(&self.checkpoint, Tiles(Rc::new(files))).ok()
@@ -74,7 +74,7 @@ impl SpareTree {
     fn guess(&self, fits: impl Fn(&Rc<ComputedTree>) -> bool) -> Option<Rc<ComputedTree>> {
         let size = self.checkpoint.size();
         let shown =
-            |files: &Rc<dyn Files>| Some(Checkpoint::parse(latest(&**files).ok()?.text()).ok()?.size());
+            |files: &Rc<dyn LogFiles>| Some(Checkpoint::parse(latest(&**files).ok()?.text()).ok()?.size());
         let ends: BTreeSet<_> = self.pool.0.iter().filter_map(shown).collect();
 
         let base = ComputedTree::of(self.pool.clone(), size);
@@ -128,10 +128,10 @@ impl SpareTree {
 /// Some files, with computed tiles of hashes in the place of their own.
 struct Repaired {
     tree: Rc<ComputedTree>,
-    bundles: Rc<dyn Files>,
+    bundles: Rc<dyn LogFiles>,
 }
 
-impl Files for Repaired {
+impl LogFiles for Repaired {
     fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, ReadFailure> {
         match path.parse::<TileCoord>().map(|coord| (coord.kind(), coord.index())) {
             Ok((TileKind::Hashes(level), index)) => Ok(self
@@ -228,7 +228,7 @@ impl ComputedTree {
     }
 
     /// Reads the leaf hashes from one copy's bundle, or from its tile of hashes.
-    fn leaves_in(&self, files: &Rc<dyn Files>, kind: TileKind, number: u64) -> Option<Vec<Digest>> {
+    fn leaves_in(&self, files: &Rc<dyn LogFiles>, kind: TileKind, number: u64) -> Option<Vec<Digest>> {
         let wanted = TileCoord::in_tree(kind, number, self.size)?;
         let read = |coord: TileCoord| {
             let content = Tiles(files.clone()).get(&coord.path(), MAX_BUNDLE_BYTES).ok()??;

@@ -6,8 +6,8 @@ use jurat_council::CouncilHistory;
 use jurat_crypto::{NetworkId, Vkey};
 use jurat_store::{DataDir, Journal, LogError, LogStore, StdFs};
 
-use super::{Published, Remains, RestoreError, RestoreLoss, Warn};
-use crate::salvage::{KeptData, Salvage};
+use super::{Published, RestoreError, RestoreLoss, RestoreSources, Warn};
+use crate::recovery::{KeptData, OfflineRecovery};
 use jurat_config::{Config, DataError, check_recovery_finished};
 
 /// A stopped node that has lost its index, and nothing else.
@@ -42,31 +42,31 @@ impl<'a> LostIndex<'a> {
         Ok(Some(Self { config, network, owner }))
     }
 
-    /// Builds a solo log's index from its own tiles, its published copy and any further `remains`.
+    /// Builds a solo log's index from its own tiles, its published copy and any further sources.
     pub fn rebuild(
         self,
-        mut remains: Remains,
+        mut sources: RestoreSources,
         history: &CouncilHistory,
         warn: Warn<'_>,
     ) -> Result<RebuiltIndex, RestoreError> {
         // The tiles have the entries, so only the batches come from the published copy.
         let published = Published::of(self.config);
         if let Some(copy) = &published {
-            remains.add_decisions_of(copy.clone());
+            sources.add_decisions_of(copy.clone());
         }
-        let plan = remains.plan(self.config, history, warn)?;
+        let plan = sources.plan(self.config, history, warn)?;
         let unusable_copy = published.and_then(|copy| Some(copy.unusable(&copy.check().err()?)));
 
-        let salvage = Salvage::begin(self.config, self.network, &self.owner)?;
-        remains.restore(&plan, &salvage, history)?;
-        salvage.check_reached(&remains.checkpoints)?;
-        Ok(RebuiltIndex { losses: plan.losses(), unusable_copy, aside: salvage.finish()? })
+        let recovery = OfflineRecovery::begin(self.config, self.network, &self.owner)?;
+        sources.restore(&plan, &recovery, history)?;
+        recovery.check_reached(&sources.checkpoints)?;
+        Ok(RebuiltIndex { losses: plan.losses(), unusable_copy, aside: recovery.finish()? })
     }
 
     /// Lets a council's member copy the log again at its next start. Returns the folder with the old log.
     pub fn rejoin(self) -> Result<Option<PathBuf>, DataError> {
-        let salvage = Salvage::begin(self.config, self.network, &self.owner)?;
-        salvage.rejoin(KeptData::Nothing, Vec::new(), &[])?;
-        salvage.finish()
+        let recovery = OfflineRecovery::begin(self.config, self.network, &self.owner)?;
+        recovery.rejoin(KeptData::Nothing, Vec::new(), &[])?;
+        recovery.finish()
     }
 }

@@ -10,10 +10,10 @@ use jurat_log::{
 };
 
 use super::{
-    Files, ReadFailure,
+    LogFiles, ReadFailure,
     files::{BUNDLES_AT_ONCE, MAX_BUNDLE_BYTES},
 };
-use crate::{batches::survivors::LastCheckpoint, salvage::certified_checkpoint};
+use crate::{batches::survivors::LastCheckpoint, recovery::certified_checkpoint};
 
 /// A certified checkpoint in the place of a lost one.
 pub(super) enum Replacement {
@@ -26,7 +26,7 @@ pub(super) enum Replacement {
 /// Finds the replacement for the uncertified checkpoint in some files, among their `decided` one and those `known` from
 /// other sources. Returns `None` if there is none, or if the checkpoint may be sound and of a later epoch.
 pub(super) fn replace(
-    files: &dyn Files,
+    files: &dyn LogFiles,
     decided: &LastCheckpoint,
     known: &[Note],
     history: &CouncilHistory,
@@ -68,7 +68,7 @@ pub(super) fn replace(
 }
 
 /// Returns true if some files have a bundle with the entry that follows a log of this size.
-pub(super) fn has_bundle_beyond(files: &dyn Files, size: TreeSize) -> Result<bool, ReadFailure> {
+pub(super) fn has_bundle_beyond(files: &dyn LogFiles, size: TreeSize) -> Result<bool, ReadFailure> {
     let number = size.value() / TILE_WIDTH as u64;
     let bundles =
         (1..=TILE_WIDTH).rev().filter_map(|width| TileCoord::new(TileKind::Entries, number, width).ok());

@@ -8,8 +8,8 @@ use jurat_log::{
     redaction::{Cause, bundle_widths},
 };
 
-use super::{Remains, fragments, opened::OpenedCopy};
-use crate::salvage::LogCopy;
+use super::{RestoreSources, fragments, opened::OpenedCopy};
+use crate::recovery::LogCopy;
 use jurat_config::Withheld;
 
 /// The log at one checkpoint, with each entry from the first copy that has it.
@@ -17,7 +17,7 @@ pub(super) struct Merged<'a> {
     checkpoint: &'a Checkpoint,
     /// The copies that the checkpoint extends. The shortest comes first, so that a backup saves downloads.
     copies: Vec<&'a OpenedCopy>,
-    remains: &'a Remains,
+    sources: &'a RestoreSources,
     /// Number of entries that the node still has. No copy needs to have them, and they are read as empty.
     kept: u64,
     /// The withheld entries in the bundles that were read.
@@ -30,13 +30,13 @@ pub(super) struct Merged<'a> {
 type Slot = Result<Vec<u8>, String>;
 
 impl<'a> Merged<'a> {
-    pub(super) fn new(remains: &'a Remains, checkpoint: &'a Checkpoint, kept: u64) -> Self {
+    pub(super) fn new(sources: &'a RestoreSources, checkpoint: &'a Checkpoint, kept: u64) -> Self {
         let whole: Vec<_> =
-            remains.copies.iter().filter(|copy| copy.checkpoint.root() == checkpoint.root()).collect();
+            sources.copies.iter().filter(|copy| copy.checkpoint.root() == checkpoint.root()).collect();
         let is_part = |copy: &&OpenedCopy| whole.iter().any(|whole| whole.has(&copy.checkpoint));
-        let mut copies: Vec<_> = remains.copies.iter().filter(is_part).collect();
+        let mut copies: Vec<_> = sources.copies.iter().filter(is_part).collect();
         copies.sort_by_key(|copy| copy.size());
-        Self { checkpoint, copies, remains, kept, withheld: RefCell::default(), faults: RefCell::default() }
+        Self { checkpoint, copies, sources, kept, withheld: RefCell::default(), faults: RefCell::default() }
     }
 
     /// Returns true if a copy proves that this log has erased an entry.
@@ -58,7 +58,7 @@ impl<'a> Merged<'a> {
         let Cause::Withheld(reason) = stand_in.cause else { return Ok(item) };
         let index = stand_in.tombstone.index;
         self.withheld.borrow_mut().0.insert(index, reason);
-        self.remains.entries.get(&stand_in.tombstone.leaf_hash).cloned().ok_or_else(|| {
+        self.sources.entries.get(&stand_in.tombstone.leaf_hash).cloned().ok_or_else(|| {
             format!("entry {index} is withheld: name a backup or a mirror that has it, or its receipt, with --reach")
         })
     }
@@ -69,7 +69,7 @@ impl<'a> Merged<'a> {
         let Some((log, leaves)) = whole.find_map(|copy| Some((copy, copy.leaves(bundle)?))) else { return };
         let widths: Vec<_> = bundle_widths(bundle).collect();
         for (_, content) in
-            self.remains.pool.0.iter().flat_map(|files| fragments::versions(&**files, &widths))
+            self.sources.pool.0.iter().flat_map(|files| fragments::versions(&**files, &widths))
         {
             for (entry, item) in entries.iter_mut().zip(fragments::find_items(bundle, &content, &leaves)) {
                 // A stand-in records its withholding, even if a backup has supplied the entry.
@@ -85,7 +85,7 @@ impl<'a> Merged<'a> {
         }
         // Receipts come last, since a stand-in shows that its entry must stay withheld.
         for (entry, leaf) in entries.iter_mut().zip(&leaves).filter(|(entry, _)| entry.is_err()) {
-            if let Some(found) = self.remains.entries.get(leaf) {
+            if let Some(found) = self.sources.entries.get(leaf) {
                 *entry = Ok(found.clone());
             }
         }

@@ -8,7 +8,7 @@ use jurat_log::{
 };
 
 use super::{
-    Files, ReadFailure,
+    LogFiles, ReadFailure,
     files::{Pool, Tiles, is_hash_tile},
     hashes::SpareTree,
 };
@@ -17,7 +17,7 @@ use crate::comparison::Branch;
 /// A log at one of its checkpoints.
 pub(super) struct OpenedCopy {
     pub(super) checkpoint: Checkpoint,
-    files: Rc<dyn Files>,
+    files: Rc<dyn LogFiles>,
     /// The reader with the copy's own hashes.
     stored: Result<LogReader<Tiles>, ReadError<ReadFailure>>,
     pub(super) spare: Rc<SpareTree>,
@@ -27,7 +27,7 @@ pub(super) struct OpenedCopy {
 
 impl OpenedCopy {
     /// Opens the log in some files at the checkpoint of a `spare` tree, and verifies the tiles at its edge.
-    pub(super) fn new(files: Rc<dyn Files>, spare: Rc<SpareTree>) -> Result<Self, ReadFailure> {
+    pub(super) fn new(files: Rc<dyn LogFiles>, spare: Rc<SpareTree>) -> Result<Self, ReadFailure> {
         let checkpoint = spare.checkpoint.clone();
         let stored = LogReader::open(&checkpoint, Tiles(files.clone()));
         let copy = Self { checkpoint, files, stored, spare, repaired: OnceCell::new() };

@@ -12,11 +12,11 @@ use jurat_api::counts;
 use jurat_council::CouncilHistory;
 use jurat_log::Checkpoint;
 
-use super::{Files, Remains, RestoreError, Warn, files::decided_checkpoint, merged::Merged};
+use super::{LogFiles, RestoreError, RestoreSources, Warn, files::decided_checkpoint, merged::Merged};
 use crate::{
     batches::survivors,
     comparison::{Branch, Date, Relation, compare},
-    salvage::{LogCopy as _, LogEnd, OfferedBatches, Salvage, Survey, VerifiedBatches},
+    recovery::{LogCopy as _, LogEnd, OfferedBatches, OfflineRecovery, Survey, VerifiedBatches},
 };
 use jurat_config::{Config, DataError, Withheld};
 
@@ -89,7 +89,7 @@ impl fmt::Display for RestoreLoss {
     }
 }
 
-/// The part of the log that the remains bring back.
+/// The part of the log that the sources bring back.
 #[derive(Default)]
 pub struct Plan {
     /// The end of the log in the node's data, if that can be continued.
@@ -130,7 +130,7 @@ impl Plan {
     }
 }
 
-impl Remains {
+impl RestoreSources {
     /// Finds out how far the copies and the node's own old tiles extend a solo log.
     pub(super) fn plan(
         &mut self,
@@ -138,8 +138,8 @@ impl Remains {
         history: &CouncilHistory,
         warn: Warn<'_>,
     ) -> Result<Plan, RestoreError> {
-        let mut kept = Salvage::usable_log(config, history.genesis().network())?;
-        let mut old_tiles = Salvage::logs_aside(config);
+        let mut kept = OfflineRecovery::usable_log(config, history.genesis().network())?;
+        let mut old_tiles = OfflineRecovery::logs_aside(config);
         if self.abandons_own_log.get() {
             kept = None;
         } else if kept.is_some() {
@@ -199,17 +199,17 @@ impl Remains {
         history: &CouncilHistory,
     ) -> io::Result<Survey<'a>> {
         let last = Date::of_checkpoint(copy.checkpoint());
-        let date_in = |source: &dyn Files, sequence| {
+        let date_in = |source: &dyn LogFiles, sequence| {
             let decided = decided_checkpoint(source, sequence, history)?;
             Date::of_checkpoint(&decided).filter(|_| copy.extends(decided.size(), decided.root()))
         };
-        let mut sources: Vec<_> = self.sources.iter().map(|source| &**source).collect();
+        let mut sources: Vec<_> = self.other_copies.iter().map(|source| &**source).collect();
         sources.sort_by_cached_key(|source| last.and_then(|last| date_in(*source, last.sequence)) != last);
         let is_of_branch = |end: &Checkpoint| {
             let backup = Branch::of_checkpoint(end, end.size());
             let date = backup.date.zip(last).and_then(|(own, last)| {
                 if own.sequence < last.sequence {
-                    let has_last = |source: &&&dyn Files| date_in(**source, last.sequence) == Some(last);
+                    let has_last = |source: &&&dyn LogFiles| date_in(**source, last.sequence) == Some(last);
                     sources.iter().filter(has_last).find_map(|source| date_in(*source, own.sequence))
                 } else {
                     Some(last)
@@ -242,17 +242,17 @@ impl Remains {
     pub fn restore(
         &mut self,
         plan: &Plan,
-        salvage: &Salvage,
+        recovery: &OfflineRecovery,
         history: &CouncilHistory,
     ) -> Result<(), DataError> {
         if self.abandons_own_log.get() {
-            salvage.abandon_log()?;
-        } else if let Some(moved) = salvage.discard_unusable_log()? {
+            recovery.abandon_log()?;
+        } else if let Some(moved) = recovery.discard_unusable_log()? {
             // The plan has read these tiles at their former place, and has reported any damage.
             let _ = self.add_folder(&moved, history);
             self.add_pooled();
         }
         let Some((checkpoint, batches)) = &plan.import else { return Ok(()) };
-        salvage.import(history, &Merged::new(self, checkpoint, plan.kept.size), &self.notes, batches)
+        recovery.import(history, &Merged::new(self, checkpoint, plan.kept.size), &self.notes, batches)
     }
 }

@@ -17,7 +17,7 @@ use jurat_log::{
 };
 
 use super::{
-    Files, ReadFailure,
+    LogFiles, ReadFailure,
     dates::signed_time,
     files::{BUNDLES_AT_ONCE, Folder, MAX_BUNDLE_BYTES, is_hash_tile, latest, redactions},
     fragments::{is_item_of, legible_items},
@@ -26,7 +26,7 @@ use super::{
 use crate::{
     batches::survivors::decided_history,
     publisher::{BucketReader, LIST},
-    salvage::certified_checkpoint,
+    recovery::certified_checkpoint,
 };
 use jurat_config::{Config, Withheld};
 
@@ -34,7 +34,7 @@ use jurat_config::{Config, Withheld};
 pub struct Published {
     /// The directory or URL, for messages.
     pub(super) name: String,
-    files: Result<Box<dyn Files>, ReadFailure>,
+    files: Result<Box<dyn LogFiles>, ReadFailure>,
     /// The first error. An outage must not pass for missing files, or the log would give up what they hold.
     failure: OnceCell<ReadFailure>,
     /// The first error for a tile of hashes, which matters only if the tile can't be computed.
@@ -47,7 +47,7 @@ impl Published {
     /// Returns `None` if the node doesn't publish.
     pub fn of(config: &Config) -> Option<Rc<Self>> {
         let to = &config.publish.as_ref()?.to;
-        let files: Result<Box<dyn Files>, _> = match BucketReader::of(config) {
+        let files: Result<Box<dyn LogFiles>, _> = match BucketReader::of(config) {
             Ok(Some(bucket)) => Ok(Box::new(bucket)),
             Ok(None) => Folder::at(to).map(|folder| Box::new(folder) as _),
             Err(error) => Err(ReadFailure::Unreadable(error.to_string())),
@@ -55,7 +55,7 @@ impl Published {
         Some(Self::new(without_passwords(&to.to_string_lossy()), files))
     }
 
-    pub(crate) fn new(name: String, files: Result<Box<dyn Files>, ReadFailure>) -> Rc<Self> {
+    pub(crate) fn new(name: String, files: Result<Box<dyn LogFiles>, ReadFailure>) -> Rc<Self> {
         Rc::new(Self {
             name,
             files,
@@ -209,7 +209,7 @@ fn entries_of(bundle: TileCoord) -> Range<u64> {
     first..first + bundle.width() as u64
 }
 
-impl Files for Published {
+impl LogFiles for Published {
     fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, ReadFailure> {
         self.check()?;
         let found = self.files.as_ref().map_err(Clone::clone).and_then(|files| files.get(path, limit));
@@ -245,7 +245,7 @@ mod tests {
         round_trips: Rc<Cell<usize>>,
     }
 
-    impl Files for Counting {
+    impl LogFiles for Counting {
         fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, ReadFailure> {
             Ok(self.get_all(&[path.into()], limit)?.pop().flatten())
         }

@@ -8,8 +8,8 @@ use jurat_crypto::VerifyingKey;
 use jurat_log::{MAX_NOTE_BYTES, TreeSize};
 
 use super::{
-    Files as _, NewestHistory, Published, Remains, Restoration, RestoreError, RestoreLoss, SoloNode, Warn,
-    files::redactions,
+    LogFiles as _, NewestHistory, Published, Restoration, RestoreError, RestoreLoss, RestoreSources,
+    SoloNode, Warn, files::redactions,
 };
 use crate::{
     batches::BatchFile,
@@ -34,7 +34,7 @@ pub struct Backup<'a> {
 }
 
 /// The result that a restore would have.
-pub enum Rehearsal {
+pub enum DryRun {
     /// Every entry in the backup and the copy would return, as this text says.
     Whole(String),
     /// Every entry would return, but the copy has this fault, which its readers meet too.
@@ -57,19 +57,19 @@ pub fn rehearse(
     copy: &Rc<Published>,
     acknowledged: Option<u64>,
     warn: Warn<'_>,
-) -> Result<Option<Rehearsal>, RestoreError> {
+) -> Result<Option<DryRun>, RestoreError> {
     let published = copy.history();
     let checkpoint = copy.get("checkpoint", MAX_NOTE_BYTES).unwrap_or_default();
     if let Err(failure) = copy.check() {
-        return Ok(Some(Rehearsal::Unknown(copy.unusable(&failure))));
+        return Ok(Some(DryRun::Unknown(copy.unusable(&failure))));
     }
     if published.is_none() && checkpoint.is_none() {
-        return Ok(Some(Rehearsal::Unknown(format!("the published copy in {} is missing", copy.name))));
+        return Ok(Some(DryRun::Unknown(format!("the published copy in {} is missing", copy.name))));
     }
 
     let history = match NewestHistory::own(backup.history.clone(), backup.config).or_published(published) {
         Ok(newest) => newest.history,
-        Err(failure) => return Ok(Some(Rehearsal::Lossy(failure.to_string()))),
+        Err(failure) => return Ok(Some(DryRun::Lossy(failure.to_string()))),
     };
     let history = &history;
     // A council restores its members from each other.
@@ -86,12 +86,12 @@ pub fn rehearse(
     let config = Config { witness: scratch.path().join("witness"), ..backup.config.clone() };
     let Backup { is_synchronous, tiles, .. } = *backup;
     let node = SoloNode { config: &config, history, is_synchronous, backup: tiles, published: Some(copy) };
-    let restoration = match Restoration::survey(&node, &|| Ok(None), &mut Remains::default(), warn) {
+    let restoration = match Restoration::survey(&node, &|| Ok(None), &mut RestoreSources::default(), warn) {
         Ok(restoration) => restoration,
         Err(error) => {
             let withheld = first_withheld(copy, backup.size);
             let reason = withheld.map(|index| format!("entry {index} is withheld, and this backup lacks it"));
-            return Ok(Some(Rehearsal::Lossy(reason.unwrap_or_else(|| error.to_string()))));
+            return Ok(Some(DryRun::Lossy(reason.unwrap_or_else(|| error.to_string()))));
         }
     };
     Ok(Some(judge(backup, copy, history, &restoration, acknowledged)))
@@ -104,10 +104,10 @@ fn judge(
     history: &CouncilHistory,
     restoration: &Restoration,
     acknowledged: Option<u64>,
-) -> Rehearsal {
+) -> DryRun {
     let losses = restoration.losses.iter().map(ToString::to_string).collect::<Vec<_>>().join("; ");
     if restoration.losses.iter().any(RestoreLoss::may_cost_entries) {
-        return Rehearsal::Lossy(losses);
+        return DryRun::Lossy(losses);
     }
 
     let of_size = |size| Branch::of_size(TreeSize::new(size).unwrap_or(TreeSize::MAX));
@@ -117,22 +117,22 @@ fn judge(
     let fault = restoration.copy.as_ref().and_then(|copy| copy.fault.as_deref()).unwrap_or_default();
     let whole = |found: String| {
         if losses.is_empty() {
-            Rehearsal::Whole(found)
+            DryRun::Whole(found)
         } else {
-            Rehearsal::LostEarlier(format!("{found}. The node itself has already {losses}"))
+            DryRun::LostEarlier(format!("{found}. The node itself has already {losses}"))
         }
     };
     match running {
         Some((size, Relation::Ahead)) if backup.is_synchronous => {
-            Rehearsal::Lossy(format!("the copy has {entries}, and the running node has acknowledged {size}"))
+            DryRun::Lossy(format!("the copy has {entries}, and the running node has acknowledged {size}"))
         }
         _ if !losses.is_empty() && !has_only_earlier_losses(backup, restoration) => {
-            Rehearsal::Incomplete(format!("{entries} would return, but this would be {losses}"))
+            DryRun::Incomplete(format!("{entries} would return, but this would be {losses}"))
         }
-        _ if copy.certified(history).is_none() => Rehearsal::Unknown(format!(
+        _ if copy.certified(history).is_none() => DryRun::Unknown(format!(
             "the copy's checkpoint is missing or damaged, so it may have had more than {entries}"
         )),
-        _ if !fault.is_empty() => Rehearsal::Damaged(format!(
+        _ if !fault.is_empty() => DryRun::Damaged(format!(
             "{entries} would return, but the copy in {} is damaged: {fault}",
             copy.name
         )),
@@ -161,22 +161,20 @@ fn has_only_earlier_losses(backup: &Backup<'_>, restoration: &Restoration) -> bo
 }
 
 /// Returns the result for a backup that is not known to have the log's current key.
-fn check_key(backup: &Backup<'_>, history: &CouncilHistory) -> Option<Rehearsal> {
+fn check_key(backup: &Backup<'_>, history: &CouncilHistory) -> Option<DryRun> {
     let has_key = match backup.link {
         Some(link) if history.seat_with_link(&link).is_none() => {
-            return Some(Rehearsal::Unknown("this node has no seat yet".into()));
+            return Some(DryRun::Unknown("this node has no seat yet".into()));
         }
         Some(link) => key_of(history) == Some(link),
         None if key_of(history) == key_of(backup.history) => true,
         // A successor's backup may be older than its seat.
         None if Succession::of(backup.config).has_begun() => {
-            return Some(Rehearsal::Unknown(
-                "the log has changed its key, and this one was not opened".into(),
-            ));
+            return Some(DryRun::Unknown("the log has changed its key, and this one was not opened".into()));
         }
         None => false,
     };
-    (!has_key).then(|| Rehearsal::Lossy("this backup does not have the log's current key".into()))
+    (!has_key).then(|| DryRun::Lossy("this backup does not have the log's current key".into()))
 }
 
 /// Returns the first entry from an index on that a copy withholds.

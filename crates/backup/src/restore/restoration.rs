@@ -8,11 +8,11 @@ use jurat_log::{BatchStamp, LeafIndex, TreeSize, UnixMillis, redaction::is_reaso
 use jurat_store::LogReader;
 
 use super::{
-    Plan, Published, ReadFailure, Remains, RestoreError, RestoreLoss, Warn, dates::newest_time,
+    Plan, Published, ReadFailure, RestoreError, RestoreLoss, RestoreSources, Warn, dates::newest_time,
     divergence::CopiedBranch, files::redactions, hashes::SpareTree, lost_checkpoint::has_bundle_beyond,
     merged::Merged,
 };
-use crate::salvage::Salvage;
+use crate::recovery::OfflineRecovery;
 use jurat_config::{Config, DataError, LastBackup, LastStop, NewCopy, NodeFiles, Restored, Withheld};
 
 const LATER_ENTRIES: &str = "; the copy has later entries without a decision, which are left out: if one of them has a \
@@ -42,7 +42,7 @@ impl SoloNode<'_> {
     pub fn was_lost_while_growing(
         &self,
         files: &NodeFiles,
-        remains: &Remains,
+        sources: &RestoreSources,
         has_partner: impl FnOnce() -> Result<bool, ReadFailure>,
     ) -> Result<bool, RestoreError> {
         let history = self.history;
@@ -50,7 +50,7 @@ impl SoloNode<'_> {
         let is_founder =
             history.sole_operator(growth.size).is_some_and(|seat| seat.member.link == files.member.link);
         let has_gone_on = history.steps().iter().any(|step| step.size > growth.size)
-            || remains.checkpoints.iter().any(|known| known.size() > growth.size);
+            || sources.checkpoints.iter().any(|known| known.size() > growth.size);
         if !is_founder || has_gone_on {
             return Ok(false);
         }
@@ -59,7 +59,7 @@ impl SoloNode<'_> {
         if end.is_gt() {
             return Ok(false);
         }
-        let own = Salvage::usable_log(self.config, history.genesis().network())?;
+        let own = OfflineRecovery::usable_log(self.config, history.genesis().network())?;
         if own.is_some_and(|own| own.size > growth.size.value()) || has_partner()? {
             return Ok(false);
         }
@@ -138,26 +138,26 @@ impl Restoration {
     pub fn survey(
         node: &SoloNode<'_>,
         own: OwnLog<'_>,
-        remains: &mut Remains,
+        sources: &mut RestoreSources,
         warn: Warn<'_>,
     ) -> Result<Self, RestoreError> {
         let SoloNode { config, history, published, .. } = *node;
         // A copy in --reach may be the published one at another address. Other operators' withholdings are theirs.
-        let has_other_copy = !remains.sources.is_empty();
-        let lists = remains.sources.iter().filter_map(|files| redactions(&**files).ok());
+        let has_other_copy = !sources.other_copies.is_empty();
+        let lists = sources.other_copies.iter().filter_map(|files| redactions(&**files).ok());
         let mut rows: Vec<_> = lists.flatten().collect();
         rows.retain(|row| row.by.as_ref().is_none_or(|node| node == config.name.as_str()));
 
         // A pruned copy lacks the old bundles, from which a lost tile of hashes is computed.
-        remains.pool_own_tiles(config)?;
+        sources.pool_own_tiles(config)?;
         let mut backed_up = LastBackup::of(config).size();
         let mut damaged_backup = None;
         if let Some(tiles) = node.backup {
-            backed_up = match remains.add_backup(tiles, history, warn) {
+            backed_up = match sources.add_backup(tiles, history, warn) {
                 Ok(end) => end.size().value(),
                 Err(failure) => {
                     damaged_backup = Some((tiles, failure));
-                    remains.add_damaged_backup(tiles, history)?
+                    sources.add_damaged_backup(tiles, history)?
                 }
             };
         }
@@ -170,14 +170,14 @@ impl Restoration {
                 Err(failure) if copy.check().is_ok() => warn(&failure.to_string()),
                 Err(_) => {}
             }
-            copied = read_published(node, copy, own, remains, &mut losses)?;
+            copied = read_published(node, copy, own, sources, &mut losses)?;
         }
-        if !remains.abandons_own_log.get() {
+        if !sources.abandons_own_log.get() {
             losses.extend(LastStop::open_fork(config).map(RestoreLoss::OtherBranch));
         }
-        let mut plan = remains.plan(config, history, warn)?;
+        let mut plan = sources.plan(config, history, warn)?;
         if let Some((tiles, failure)) = damaged_backup {
-            if !Remains::covers_backup(plan.size(), tiles)? {
+            if !RestoreSources::covers_backup(plan.size(), tiles)? {
                 return Err(failure.into());
             }
             warn(&format!(
@@ -194,7 +194,7 @@ impl Restoration {
             let restored = TreeSize::new(plan.size()).unwrap_or(TreeSize::MAX);
             // The copy records a failure to read it, which is handled below.
             has_later_entries = has_bundle_beyond(&**copy, restored).unwrap_or(true);
-            if is_end_uncertain(remains, restored, has_later_entries) {
+            if is_end_uncertain(sources, restored, has_later_entries) {
                 losses.push(RestoreLoss::UncertainEnd(plan.size()));
             }
             if copied.tree.outcome() == Some(false) {
@@ -211,9 +211,9 @@ impl Restoration {
             losses.push(RestoreLoss::UnusableCopy(copy.unusable(&failure)));
             copied = None;
         }
-        check_reach(node, &plan, remains)?;
+        check_reach(node, &plan, sources)?;
 
-        let listed = withheld_by_other_backups(node, backed_up, &plan, remains);
+        let listed = withheld_by_other_backups(node, backed_up, &plan, sources);
         plan.withheld.0.extend(listed.0);
         let mut used = None;
         if let (Some(copy), Some(copied)) = (published, copied) {
@@ -234,15 +234,15 @@ impl Restoration {
         let own_list = Withheld::read(&Withheld::path(config));
         let own_list = own_list.map_err(|error| ReadFailure::Unreadable(error.to_string()))?;
         let mut withheld = to_withhold(rows, &plan);
-        withheld.0.extend(without_erased(own_list, &plan, remains).0);
+        withheld.0.extend(without_erased(own_list, &plan, sources).0);
         let last = plan
             .target()
             .into_iter()
-            .chain(&remains.checkpoints)
+            .chain(&sources.checkpoints)
             .find(|known| known.size().value() == plan.size());
         Ok(Self {
             logged_until: last.and_then(|last| BatchStamp::of(last).ok()?).map(|stamp| stamp.time),
-            newest_time: newest_time(node, remains),
+            newest_time: newest_time(node, sources),
             withheld,
             backed_up: backed_up.min(plan.size()),
             copy: used,
@@ -252,17 +252,17 @@ impl Restoration {
     }
 }
 
-/// Adds the published copy to the remains, and decides whether the restore gives up the node's own branch for it.
+/// Adds the published copy to the sources, and decides whether the restore gives up the node's own branch for it.
 /// Returns `None` if the copy has no log, or can't be used.
 fn read_published(
     node: &SoloNode<'_>,
     copy: &Rc<Published>,
     own: OwnLog<'_>,
-    remains: &mut Remains,
+    sources: &mut RestoreSources,
     losses: &mut Vec<RestoreLoss>,
 ) -> Result<Option<CopiedLog>, RestoreError> {
-    let named = remains.checkpoints.clone();
-    let opened = remains
+    let named = sources.checkpoints.clone();
+    let opened = sources
         .add_published(copy, node.history)
         .and_then(|log| log.map(|log| Ok((log, copy.withheld_in(log.size())?))).transpose());
     let (log, withheld) = match opened {
@@ -291,48 +291,53 @@ fn read_published(
         if divergence.was_served || !is_synchronous {
             losses.push(RestoreLoss::OwnBranch);
         }
-        divergence.entries.into_iter().for_each(|(index, entry)| remains.add_entry(index, entry));
-        remains.abandons_own_log.set(true);
+        divergence.entries.into_iter().for_each(|(index, entry)| sources.add_entry(index, entry));
+        sources.abandons_own_log.set(true);
     }
     Ok(Some(CopiedLog { tree, withheld }))
 }
 
 /// Returns true if damage may hide entries with receipts in the published copy, beyond the `restored` ones.
-fn is_end_uncertain(remains: &Remains, restored: TreeSize, has_later_entries: bool) -> bool {
-    match remains.uncertain_end {
+fn is_end_uncertain(sources: &RestoreSources, restored: TreeSize, has_later_entries: bool) -> bool {
+    match sources.uncertain_end {
         Some(end) => restored <= end || has_later_entries,
-        None => remains.has_damaged_end && has_later_entries,
+        None => sources.has_damaged_end && has_later_entries,
     }
 }
 
 /// Fails if a plan lacks the entries of a known checkpoint, and the node's journal can't have them either.
-fn check_reach(node: &SoloNode<'_>, plan: &Plan, remains: &Remains) -> Result<(), RestoreError> {
+fn check_reach(node: &SoloNode<'_>, plan: &Plan, sources: &RestoreSources) -> Result<(), RestoreError> {
     let Some(missed) = plan.missed else { return Ok(()) };
     // Only a log that continues alone finds out what its journal has.
     if node.history.council().size() > 1 {
         return Err(RestoreError::GrowthIncomplete);
     }
-    if Salvage::has_journal(node.config) && !remains.abandons_own_log.get() {
+    if OfflineRecovery::has_journal(node.config) && !sources.abandons_own_log.get() {
         return Ok(());
     }
-    if node.published.is_some() && remains.have_forked() {
+    if node.published.is_some() && sources.have_forked() {
         return Err(RestoreError::SourcesForked);
     }
     Err(RestoreError::Unrecoverable { size: plan.size(), missed })
 }
 
 /// Returns the withholdings in other backups' lists that may still be in force. The node's own backup has `size` entries.
-fn withheld_by_other_backups(node: &SoloNode<'_>, size: u64, plan: &Plan, remains: &Remains) -> Withheld {
+fn withheld_by_other_backups(
+    node: &SoloNode<'_>,
+    size: u64,
+    plan: &Plan,
+    sources: &RestoreSources,
+) -> Withheld {
     // The list in the node's own backup shows which of the earlier withholdings have ended.
     let own = node.backup.and_then(|_| Restored::of(node.config));
     let lists =
-        remains.lists.iter().filter(|list| own.as_ref().is_none_or(|own| !list.is_older_than(size, own)));
-    without_erased(Withheld(lists.flat_map(|list| list.withheld.0.clone()).collect()), plan, remains)
+        sources.lists.iter().filter(|list| own.as_ref().is_none_or(|own| !list.is_older_than(size, own)));
+    without_erased(Withheld(lists.flat_map(|list| list.withheld.0.clone()).collect()), plan, sources)
 }
 
-fn without_erased(mut withheld: Withheld, plan: &Plan, remains: &Remains) -> Withheld {
+fn without_erased(mut withheld: Withheld, plan: &Plan, sources: &RestoreSources) -> Withheld {
     if let Some(target) = plan.target().filter(|_| !withheld.0.is_empty()) {
-        let log = Merged::new(remains, target, 0);
+        let log = Merged::new(sources, target, 0);
         withheld.0.retain(|index, _| !log.has_erased(*index));
     }
     withheld

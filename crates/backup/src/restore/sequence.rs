@@ -13,11 +13,11 @@ use jurat_config::{
 use jurat_council::{CouncilHistory, MemberName};
 use jurat_os::files::{sync_directory_of, unwritable};
 
-use super::{Plan, Published, ReadFailure, Remains, Restoration, RestoreError, SoloNode};
+use super::{Plan, Published, ReadFailure, Restoration, RestoreError, RestoreSources, SoloNode};
 use crate::{
     former_data::check_former_data,
     node_files::{NodeFileError, record_backup, record_restore, withhold_also},
-    salvage::{KeptData, Salvage},
+    recovery::{KeptData, OfflineRecovery},
 };
 
 /// A stopped node, and the sources of its restore.
@@ -37,7 +37,7 @@ pub struct RestoreRequest<'a> {
     /// The copy that its settings name.
     pub published: Option<&'a Rc<Published>>,
     /// The receipts, checkpoints, mirrors and other backups that the operator has named.
-    pub remains: Remains,
+    pub sources: RestoreSources,
     /// The members that a disaster has hit, with the stand-ins first; none for an ordinary rejoin.
     pub lost: Vec<MemberName>,
 }
@@ -128,14 +128,14 @@ fn survey(
     node: &SoloNode<'_>,
     operator: &impl Operator,
 ) -> Result<Option<Restoration>, RestoreError> {
-    let RestoreRequest { dir, config, files, history, ref mut remains, .. } = *request;
-    if node.was_lost_while_growing(files, remains, || operator.has_partner())? {
+    let RestoreRequest { dir, config, files, history, ref mut sources, .. } = *request;
+    if node.was_lost_while_growing(files, sources, || operator.has_partner())? {
         operator.announce_handover();
     } else if history.council().size() > 1 {
         return Ok(None);
     }
-    let own = || Salvage::replayed_log(config, files);
-    let restoration = Restoration::survey(node, &own, remains, &|warning| operator.warn(warning))?;
+    let own = || OfflineRecovery::replayed_log(config, files);
+    let restoration = Restoration::survey(node, &own, sources, &|warning| operator.warn(warning))?;
     // The restore's record would make up for a missing entry, so the check at the start comes too late.
     check_former_data(dir, config, files, restoration.plan.size())?;
     Ok(Some(restoration))
@@ -147,33 +147,33 @@ fn write_data(
     plan: Option<&Plan>,
     operator: &impl Operator,
 ) -> Result<RestoreOutcome, DataError> {
-    let RestoreRequest { config, files, history, mut remains, lost, .. } = request;
-    let is_sound = Salvage::is_sound(config, files)?;
-    let salvage = Salvage::begin(config, files.genesis.network(), &files.member.link)?;
+    let RestoreRequest { config, files, history, mut sources, lost, .. } = request;
+    let is_sound = OfflineRecovery::is_sound(config, files)?;
+    let recovery = OfflineRecovery::begin(config, files.genesis.network(), &files.member.link)?;
 
     if let Some(plan) = plan {
-        remains.restore(plan, &salvage, history)?;
+        sources.restore(plan, &recovery, history)?;
     }
     let restored_size = if history.council().size() == 1 {
-        Some(salvage.continue_alone(files, &remains.checkpoints)?)
+        Some(recovery.continue_alone(files, &sources.checkpoints)?)
     } else {
         if !lost.is_empty() {
-            remains.add_own_checkpoints(config, history, &|warning| operator.warn(warning));
+            sources.add_own_checkpoints(config, history, &|warning| operator.warn(warning));
         }
         let kept = match (is_sound, plan) {
             (true, _) => KeptData::LogAndJournal,
             (false, Some(_)) => KeptData::Log,
             (false, None) => KeptData::Nothing,
         };
-        salvage.rejoin(kept, lost, &remains.checkpoints)?;
+        recovery.rejoin(kept, lost, &sources.checkpoints)?;
         None
     };
 
     Ok(RestoreOutcome {
         restoration: None,
-        minimum_size: remains.checkpoints.iter().map(|known| known.size().value()).max().unwrap_or(0),
+        minimum_size: sources.checkpoints.iter().map(|known| known.size().value()).max().unwrap_or(0),
         restored_size,
-        set_aside: salvage.finish()?,
+        set_aside: recovery.finish()?,
     })
 }
 

@@ -34,7 +34,7 @@ use clap::Subcommand;
 
 pub(crate) use addresses::Addresses;
 pub(crate) use new::{Founded, FoundedMember, found_alone, found_at, ports};
-pub(crate) use rejoin::rehearsal::{Rehearsal, rehearse};
+pub(crate) use rejoin::rehearsal::{DryRun, rehearse};
 pub(crate) use setup::steps_after_backup;
 
 use crate::{

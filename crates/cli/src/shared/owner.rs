@@ -10,7 +10,7 @@ use std::{
 };
 
 use jurat_mail_node::{
-    Outlook, OwnerAnswer, OwnerRefusal, OwnerRequest, ReaderAnswer, ReaderRequest, owner_socket,
+    OwnerAnswer, OwnerRefusal, OwnerRequest, ReaderAnswer, ReaderRequest, SendStatus, owner_socket,
 };
 use serde::{Serialize, de::DeserializeOwned};
 
@@ -102,7 +102,7 @@ fn answer_on<T: DeserializeOwned>(
 }
 
 /// Returns what a sender should know, also about a gate.
-pub(crate) fn outlook(dir: &Path, gate: Option<&str>) -> Result<Outlook, Failure> {
+pub(crate) fn outlook(dir: &Path, gate: Option<&str>) -> Result<SendStatus, Failure> {
     match ask_reader(dir, &ReaderRequest::Outlook(gate.map(Into::into)))? {
         ReaderAnswer::Outlook(outlook) => Ok(outlook),
         _ => Err(other_answer()),

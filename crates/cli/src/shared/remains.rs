@@ -4,7 +4,7 @@ use std::{ffi::OsStr, path::Path, rc::Rc};
 
 use jurat_backup::{
     BatchFile, HistorySource, LogFiles, LostIndex, NewestHistory, NodeFileError, Published, ReadFailure,
-    Remains, RestoreError,
+    RestoreError, RestoreSources,
 };
 use jurat_client::without_passwords;
 use jurat_config::{Config, layout::BACKUP_LOG};
@@ -38,8 +38,8 @@ pub(crate) fn open(
     places: &[impl AsRef<OsStr>],
     history: &CouncilHistory,
     output: Output,
-) -> Result<Remains, Failure> {
-    let mut remains = Remains::default();
+) -> Result<RestoreSources, Failure> {
+    let mut remains = RestoreSources::default();
     for place in places.iter().map(Path::new) {
         let named = |message| format!("{}: {message}", without_passwords(&names::shown(place)));
         add(&mut remains, place, history, output).map_err(|failure| failure.map(named))?;
@@ -48,7 +48,12 @@ pub(crate) fn open(
 }
 
 /// Adds a receipt, a checkpoint, a backup or a log, which the council must have certified.
-fn add(remains: &mut Remains, place: &Path, history: &CouncilHistory, output: Output) -> Result<(), Failure> {
+fn add(
+    remains: &mut RestoreSources,
+    place: &Path,
+    history: &CouncilHistory,
+    output: Output,
+) -> Result<(), Failure> {
     if place.is_file() {
         if let Some((index, entry)) = entry_in(place) {
             remains.add_entry(index, entry.encode());
@@ -76,7 +81,7 @@ fn add(remains: &mut Remains, place: &Path, history: &CouncilHistory, output: Ou
 
 /// Adds the checkpoint in a file, which the council must have certified.
 pub(crate) fn add_checkpoint(
-    remains: &mut Remains,
+    remains: &mut RestoreSources,
     file: &Path,
     history: &CouncilHistory,
 ) -> Result<(), Failure> {

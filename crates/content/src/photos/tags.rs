@@ -31,7 +31,7 @@ const STATEMENT: u16 = 2;
 
 /// A group of entries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Filter {
+pub enum EntryFilter {
     /// Attestations, including refused and erased ones.
     Statements,
     /// Registry operations, including refused ones, council changes and decisions to erase.
@@ -42,7 +42,7 @@ pub enum Filter {
     Statement(Digest),
 }
 
-impl Filter {
+impl EntryFilter {
     /// Returns an entry's narrowest group. The numbers are the kinds in `docs/formats.md`.
     fn of(entry: &[u8]) -> Option<Self> {
         // A placeholder stays in its entry's group, so that no list hides a gap.
@@ -104,30 +104,30 @@ struct RunTags {
 }
 
 impl RunTags {
-    fn tag_of(&self, filter: Filter) -> u16 {
+    fn tag_of(&self, filter: EntryFilter) -> u16 {
         let hash = |bytes: &[u8; 32]| {
             let prefix = bytes.first_chunk().copied().map_or(0, u64::from_be_bytes);
             let [high, low, ..] = prefix.wrapping_mul(self.multiplier).to_be_bytes();
             u16::from_be_bytes([high, low]).max(STATEMENT + 1)
         };
         match filter {
-            Filter::Governance => GOVERNANCE,
-            Filter::Statements => STATEMENT,
-            Filter::Key(key) => hash(&key.0),
-            Filter::Statement(id) => hash(id.as_bytes()),
+            EntryFilter::Governance => GOVERNANCE,
+            EntryFilter::Statements => STATEMENT,
+            EntryFilter::Key(key) => hash(&key.0),
+            EntryFilter::Statement(id) => hash(id.as_bytes()),
         }
     }
 
     /// Returns a test of whether an entry with some tags may pass one of the filters.
-    fn sieve(&self, filters: &[Filter]) -> impl Fn(Tags) -> bool + use<> {
+    fn sieve(&self, filters: &[EntryFilter]) -> impl Fn(Tags) -> bool + use<> {
         let mut groups = vec![false; 1 << u16::BITS];
         let mut statements = groups.clone();
         for filter in filters {
             let tag = usize::from(self.tag_of(*filter));
             match filter {
-                Filter::Statement(_) => statements[tag] = true,
-                Filter::Statements => groups[tag..].fill(true),
-                Filter::Governance | Filter::Key(_) => groups[tag] = true,
+                EntryFilter::Statement(_) => statements[tag] = true,
+                EntryFilter::Statements => groups[tag..].fill(true),
+                EntryFilter::Governance | EntryFilter::Key(_) => groups[tag] = true,
             }
         }
         move |tags| groups[usize::from(tags.group)] || statements[usize::from(tags.statement)]
@@ -155,8 +155,8 @@ impl EntryTags {
             .in_memory(number)
             .unwrap_or_else(|| RunTags { multiplier: RandomState::new().hash_one(()) | 1, tags: Vec::new() });
         for entry in entries {
-            let group = Filter::of(entry).map_or(OTHER, |group| run.tag_of(group));
-            let statement = statement_id(entry).map_or(OTHER, |id| run.tag_of(Filter::Statement(id)));
+            let group = EntryFilter::of(entry).map_or(OTHER, |group| run.tag_of(group));
+            let statement = statement_id(entry).map_or(OTHER, |id| run.tag_of(EntryFilter::Statement(id)));
             run.tags.push(Tags { group, statement });
         }
         if run.tags.len() as u64 == LOOKUP_RUN
@@ -168,7 +168,7 @@ impl EntryTags {
     }
 
     /// Returns the indexes in a range that may pass one of the filters, the newest first. It reads each file when it gets there.
-    pub fn candidates(&self, filters: &[Filter], range: Range<u64>) -> impl Iterator<Item = u64> {
+    pub fn candidates(&self, filters: &[EntryFilter], range: Range<u64>) -> impl Iterator<Item = u64> {
         let numbers = range.start / LOOKUP_RUN..range.end.div_ceil(LOOKUP_RUN);
         numbers.rev().flat_map(move |number| {
             let run = self.in_memory(number).or_else(|| self.load(number)).unwrap_or_default();

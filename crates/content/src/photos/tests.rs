@@ -6,7 +6,7 @@ use jurat_crypto::{Digest, KeyName, NetworkId, SigningKey, Vkey};
 use jurat_log::{Attestation, Entry, LeafIndex, Redaction, Tombstone, UnixMillis, redaction::Cause};
 use jurat_store::{Batch, DataDir, LogEntry, LogStore, MemFs};
 
-use super::{tags::Filter, *};
+use super::{tags::EntryFilter, *};
 
 const DESK: KeyBytes = KeyBytes([1; 32]);
 const STRANGER: KeyBytes = KeyBytes([2; 32]);
@@ -109,8 +109,11 @@ fn a_placeholder_passes_the_filters_of_its_entry() {
     let attestation = Attestation::sign(&key, KeyName::new("desk").unwrap(), "text/plain", b"text".to_vec());
     let statement = Entry::Attestation(attestation.unwrap()).encode();
     let refused = [&[1, 0x81], &statement[2..]].concat();
-    let filters =
-        [Filter::Key(KeyBytes(*key.verifying_key().as_bytes())), Filter::Statements, Filter::Governance];
+    let filters = [
+        EntryFilter::Key(KeyBytes(*key.verifying_key().as_bytes())),
+        EntryFilter::Statements,
+        EntryFilter::Governance,
+    ];
     let index = LeafIndex::new(1).unwrap();
     for (entry, passed) in [
         (statement, [true, true, false]),
@@ -119,8 +122,8 @@ fn a_placeholder_passes_the_filters_of_its_entry() {
     ] {
         let cause = Cause::Erased { decision: index, proposal: Digest::of(b"proposal") };
         let placeholder = Redaction { tombstone: Tombstone::of(index, &entry).unwrap(), cause }.encode();
-        assert_eq!(filters.map(|filter| Filter::any_includes(&[filter], &entry)), passed);
-        assert_eq!(filters.map(|filter| Filter::any_includes(&[filter], &placeholder)), passed);
+        assert_eq!(filters.map(|filter| EntryFilter::any_includes(&[filter], &entry)), passed);
+        assert_eq!(filters.map(|filter| EntryFilter::any_includes(&[filter], &placeholder)), passed);
     }
 }
 
@@ -134,17 +137,17 @@ fn tags_lead_to_rare_entries_and_a_damaged_file_hides_none() {
     });
     let found = |lists: &PhotoLists, filter| lists.tags.candidates(&[filter], 0..SIZE).collect::<Vec<_>>();
     let (lists, _) = built(&log, data.path());
-    assert_eq!(found(&lists, Filter::Governance), [LOOKUP_RUN, 3]);
-    assert_eq!(found(&lists, Filter::Statements), [5]);
-    assert_eq!(found(&built(&log, data.path()).0, Filter::Key(DESK)), [5]);
-    assert_eq!(lists.tags.candidates(&[Filter::Governance], 4..LOOKUP_RUN).count(), 0);
+    assert_eq!(found(&lists, EntryFilter::Governance), [LOOKUP_RUN, 3]);
+    assert_eq!(found(&lists, EntryFilter::Statements), [5]);
+    assert_eq!(found(&built(&log, data.path()).0, EntryFilter::Key(DESK)), [5]);
+    assert_eq!(lists.tags.candidates(&[EntryFilter::Governance], 4..LOOKUP_RUN).count(), 0);
 
     let file = data.path().join("photos/0.tags");
     let mut content = fs::read(&file).unwrap();
     content[40..].fill(0);
     fs::write(&file, content).unwrap();
-    assert!(found(&lists, Filter::Governance).contains(&3));
-    assert_eq!(found(&built(&log, data.path()).0, Filter::Governance), [LOOKUP_RUN, 3]);
+    assert!(found(&lists, EntryFilter::Governance).contains(&3));
+    assert_eq!(found(&built(&log, data.path()).0, EntryFilter::Governance), [LOOKUP_RUN, 3]);
 }
 
 #[test]
@@ -159,15 +162,15 @@ fn tags_lead_to_the_statement_that_a_withdrawal_names_even_after_an_upgrade() {
         6 => encoded("other"),
         _ => index.to_be_bytes().into(),
     });
-    let wanted = [Filter::Statement(jurat_log::withdrawal_subject(&signed("named")))];
+    let wanted = [EntryFilter::Statement(jurat_log::withdrawal_subject(&signed("named")))];
     let found = || {
         let candidates: Vec<_> = built(&log, data.path()).0.tags.candidates(&wanted, 0..SIZE).collect();
         // Two ids have the same tag once in 65 536 times.
         assert!(candidates == [5] || candidates == [6, 5], "{} candidates", candidates.len());
     };
     found();
-    assert!(Filter::any_includes(&wanted, &encoded("named")));
-    assert!(!Filter::any_includes(&wanted, &encoded("other")));
+    assert!(EntryFilter::any_includes(&wanted, &encoded("named")));
+    assert!(!EntryFilter::any_includes(&wanted, &encoded("other")));
 
     // Earlier releases store one tag for each entry, under a valid checksum.
     let body = vec![0; 8 + 2 * usize::try_from(LOOKUP_RUN).unwrap()];

@@ -21,11 +21,11 @@ use tokio::sync::oneshot;
 use tracing::{error, warn};
 
 use super::{
-    Bulletins, OwnerAnswer, Standing,
-    company::Company,
+    Bulletins, NodeRole, OwnerAnswer,
     council_price::CouncilPrice,
     fresh_entropy, gaps,
     owner_answers::not_erased,
+    peers::MailPeers,
     queue::Job,
     reader_requests::ReaderAnswer,
     refusal::OwnerRefusal,
@@ -52,13 +52,13 @@ pub(super) struct ExchangeThread {
     pub(super) storage_keys: StorageKeys,
     pub(super) store: BulletinStore,
     pub(super) clock: Clock,
-    pub(super) company: Company,
+    pub(super) peers: MailPeers,
     /// The epoch up to which the council's history was checked for gaps.
     pub(super) checked_epoch: Option<Epoch>,
     pub(super) commitments: Commitments,
     /// Commitments that wait for a quorum, or for a synchronous copy.
     pub(super) unsubmitted: Vec<PrivateCommitment>,
-    pub(super) standing: Standing,
+    pub(super) standing: NodeRole,
     pub(super) transfers: Transfers,
     pub(super) council_price: Option<CouncilPrice>,
     pub(super) streams: Streams,
@@ -144,7 +144,7 @@ impl ExchangeThread {
 
     /// Brings the members, guests and keys up to date.
     fn prepare(&mut self, jobs: &[Job], exchange: &mut BulletinExchange, now: Now) {
-        self.company.update_council(&self.standing, &self.name, exchange, now);
+        self.peers.update_council(&self.standing, &self.name, exchange, now);
         exchange.set_left(self.standing.is_former_member(&self.own));
         exchange.set_log_stalled(self.standing.guest().is_some_and(|guest| guest.stall().is_some()));
         if self.bulletins.is_rolled_back.swap(false, Relaxed) {
@@ -157,7 +157,7 @@ impl ExchangeThread {
         }
         // The owner must not post to a guest that has just been revoked.
         let owner_asks = jobs.iter().any(|job| matches!(job, Job::Owner(..) | Job::Reader(..)));
-        self.company.update_guests(&self.standing, owner_asks, exchange, now);
+        self.peers.update_guests(&self.standing, owner_asks, exchange, now);
         self.publish_theft_alarms();
 
         exchange.renew_entropy(fresh_entropy());

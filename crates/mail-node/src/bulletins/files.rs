@@ -16,7 +16,7 @@ use std::{
 };
 
 use jurat_crypto::{Digest, SigningKey, VerifyingKey};
-use jurat_mail::{FileId, Need, NotPaid, Offer, SEALED_CHUNK_BYTES, SecretSeal, Shelf};
+use jurat_mail::{BlobStore, FileId, Need, NotPaid, Offer, SEALED_CHUNK_BYTES, SecretSeal};
 use tracing::warn;
 
 pub use content::FileContent;
@@ -70,7 +70,7 @@ pub struct Files {
     own: VerifyingKey,
     seal: SecretSeal,
     /// The lock also guards all changes in the directory, except those of temporary files.
-    shelf: Mutex<Shelf>,
+    shelf: Mutex<BlobStore>,
     refused: Mutex<BTreeMap<&'static str, u64>>,
 }
 
@@ -88,7 +88,7 @@ impl Files {
             dir: files_dir(data),
             own,
             seal: SecretSeal::new(key),
-            shelf: Shelf::new(&own, max_file).into(),
+            shelf: BlobStore::new(&own, max_file).into(),
             refused: Mutex::default(),
         };
         make_private_dir(&files.dir)?;
@@ -211,7 +211,7 @@ impl Files {
         Ok(())
     }
 
-    /// Removes the files that nobody needs any more: see [`Shelf::settle`].
+    /// Removes the files that nobody needs any more: see [`BlobStore::settle`].
     pub(super) fn settle(
         &self,
         needs: &BTreeMap<FileId, Need>,
@@ -231,7 +231,7 @@ impl Files {
         }
     }
 
-    pub(crate) fn shelf(&self) -> MutexGuard<'_, Shelf> {
+    pub(crate) fn shelf(&self) -> MutexGuard<'_, BlobStore> {
         self.shelf.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

@@ -1,4 +1,4 @@
-//! The signs that a node's mail has a gap, and the words in which its owner is told.
+//! Gaps in a node's mail that the council's history shows, and their descriptions for the owner.
 
 use jurat_client::time::rfc3339_seconds;
 use jurat_council::CouncilHistory;

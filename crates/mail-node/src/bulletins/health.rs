@@ -7,7 +7,7 @@ use jurat_mail::{BulletinExchange, GateView, Loss, LossReason, ReaderTrouble, Se
 use jurat_pbft::Now;
 use serde::{Deserialize, Serialize};
 
-use super::{ExchangeThread, SentJson, Standing, gaps, seconds};
+use super::{ExchangeThread, NodeRole, SentJson, gaps, seconds};
 
 /// The state of a node's mail.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -171,11 +171,11 @@ impl ExchangeThread {
 
     fn alarms(&self, exchange: &BulletinExchange) -> Vec<String> {
         let mut alarms = match &self.standing {
-            Standing::Guest(guest) => {
+            NodeRole::Guest(guest) => {
                 let alarms = guest.following.alarm_texts().into_iter().chain(guest.stall());
                 alarms.chain(self.bulletins.theft_alarms()).collect()
             }
-            Standing::Member(member) => {
+            NodeRole::Member(member) => {
                 let mut alarms = self.bulletins.node_alarms.get().map_or_default(|alarms| alarms());
                 // Changes of gates and ordered messages wait for a synchronous copy. No other copy concerns mail.
                 alarms.extend(member.copy_outage());

@@ -171,7 +171,7 @@ impl ExchangeThread {
             }
         };
         // Only a member's successor gets the replies to its letters, and not if a thief may have written them.
-        let follows_name = !self.company.has_guest(&key) && !self.is_stolen(&key);
+        let follows_name = !self.peers.has_guest(&key) && !self.is_stolen(&key);
         Ok((id, if follows_name { name } else { HEXLOWER.encode(key.as_bytes()) }))
     }
 

@@ -60,12 +60,12 @@ pub(super) enum Job {
 
 #[derive(Default)]
 pub(super) struct Queue {
-    state: Mutex<State>,
+    state: Mutex<QueueState>,
     changed: Condvar,
 }
 
 #[derive(Default)]
-struct State {
+struct QueueState {
     posts: VecDeque<Job>,
     members: BTreeMap<ReplicaId, Waiting>,
     /// Subscriptions and requests of the owner. Their number is limited elsewhere.
@@ -128,7 +128,7 @@ impl Queue {
     /// Stops the queue. Waiting jobs are dropped, which notifies their senders.
     pub(super) fn stop(&self) {
         let mut state = self.state();
-        *state = State { stopped: true, dropped: state.dropped, ..State::default() };
+        *state = QueueState { stopped: true, dropped: state.dropped, ..QueueState::default() };
         drop(state);
         self.changed.notify_all();
     }
@@ -138,12 +138,12 @@ impl Queue {
         self.state().dropped
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, QueueState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl State {
+impl QueueState {
     fn next(&mut self) -> Vec<Job> {
         let mut jobs: Vec<Job> = self.others.drain(..).collect();
         for waiting in self.members.values_mut() {

@@ -64,7 +64,7 @@ pub enum Selection {
 #[serde(rename_all = "snake_case")]
 pub enum ReaderAnswer {
     /// What a sender should know.
-    Outlook(Outlook),
+    Outlook(SendStatus),
     /// Letters, without the content of sealed files.
     Letters(Vec<(LetterJson, Option<HeldFile>)>),
     /// Notes of a gate.
@@ -85,7 +85,7 @@ pub enum ReaderAnswer {
 
 /// What a sender should know.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct Outlook {
+pub struct SendStatus {
     /// Maximum size of a file, in bytes.
     pub max_file: u64,
     /// True if the node has no link to any other member.
@@ -160,7 +160,7 @@ impl ExchangeThread {
                 let departed =
                     gate.as_deref().map(find).transpose()?.map(|gate| exchange.gates().departed(&gate));
                 let name = |key| marked_name(&self.name_of_member(key), self.stolen_key_of(key).as_deref());
-                ReaderAnswer::Outlook(Outlook {
+                ReaderAnswer::Outlook(SendStatus {
                     max_file: self.bulletins.files.shelf().max_file(),
                     is_cut_off: self.is_cut_off(exchange),
                     awaits_log: !self.is_cut_off(exchange)

@@ -39,7 +39,7 @@ impl ExchangeThread {
 
         // An address comes first, since a member's name could look like one.
         let is_known = |key: &VerifyingKey| {
-            nodes.iter().any(|(node, _)| *node == key) || self.company.has_guest(key) || self.is_stolen(key)
+            nodes.iter().any(|(node, _)| *node == key) || self.peers.has_guest(key) || self.is_stolen(key)
         };
         let by_name = || nodes.iter().find(|(_, name)| *name == named).map(|(key, _)| **key);
         match parse_address(named).filter(is_known).or_else(by_name) {

@@ -14,12 +14,12 @@ use tokio::sync::watch;
 use tracing::{error, info, warn};
 
 use super::{
-    Bulletins, ExchangeThread, Standing,
+    Bulletins, ExchangeThread, NodeRole,
     answers::AnswerCache,
-    company::Company,
     council_price::CouncilPrice,
     files::Files,
     fresh_entropy,
+    peers::MailPeers,
     queue::Queue,
     rows::{self, Row, changes, row_of},
     seconds,
@@ -62,7 +62,7 @@ impl Bulletins {
         dir: &DataDir,
         (rules, limits, mail): (Rules, BoardLimits, &MailConfig),
         (name, key): (String, SigningKey),
-        standing: Standing,
+        standing: NodeRole,
     ) -> Result<(Arc<Self>, JoinHandle<()>), MailStartError> {
         let clock = standing.clock();
         let mark = mark_if_lost(dir)?;
@@ -84,15 +84,15 @@ impl Bulletins {
         let storage_keys =
             StorageKeys::new(SecretFiles::open(&private, STORAGE_KEYS, &key).map_err(unusable)?);
 
-        let mut company = Company::default();
-        company.update_council(&standing, &name, &mut exchange, clock.now());
+        let mut peers = MailPeers::default();
+        peers.update_council(&standing, &name, &mut exchange, clock.now());
         let mut notices = Vec::new();
         store.read_mail(|name, row| match *name {
             [rows::NOTICE, ..] => notices.push(row.to_vec()),
             [kind, subject @ ..] => exchange.restore_record((kind, Digest::from_bytes(subject)), row),
         })?;
         exchange.restore_notices(&notices);
-        company.update_guests(&standing, true, &mut exchange, clock.now());
+        peers.update_guests(&standing, true, &mut exchange, clock.now());
 
         let mut streams = Streams::default();
         let restored = restore(&mut exchange, &store, &clock)?;
@@ -123,7 +123,7 @@ impl Bulletins {
             clock,
             queue: Queue::default(),
             patience: dir.write_monitor(),
-            member: if let Standing::Member(member) = &standing {
+            member: if let NodeRole::Member(member) = &standing {
                 Arc::downgrade(member)
             } else {
                 Weak::new()
@@ -148,7 +148,7 @@ impl Bulletins {
             storage_keys,
             store,
             clock,
-            company,
+            peers,
             checked_epoch: None,
             commitments: standing.commitments(),
             unsubmitted: Vec::new(),

@@ -47,11 +47,11 @@ pub(crate) struct StreamQueue {
     topics: Vec<TopicId>,
     /// The holder of the stream, as far as its address tells: see [`holder`].
     holder: IpAddr,
-    state: Mutex<State>,
+    state: Mutex<StreamState>,
 }
 
 #[derive(Debug, Default)]
-struct State {
+struct StreamState {
     items: VecDeque<StreamItem>,
     bytes: usize,
     waker: Option<Waker>,
@@ -116,7 +116,7 @@ impl StreamQueue {
         }
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, StreamState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

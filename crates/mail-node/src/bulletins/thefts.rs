@@ -137,7 +137,7 @@ impl Bulletins {
 impl ExchangeThread {
     /// Lets the rest of the node see the present alarms.
     pub(super) fn publish_theft_alarms(&self) {
-        let alarms = alarms(self.company.stolen(), &self.standing.history(), &self.own);
+        let alarms = alarms(self.peers.stolen(), &self.standing.history(), &self.own);
         *self.bulletins.theft_alarms.lock().unwrap_or_else(PoisonError::into_inner) = alarms;
     }
 

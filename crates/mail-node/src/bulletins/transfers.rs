@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use jurat_mail::{BulletinEffects, BulletinExchange, Courier, FileId, FileMessage, Offer};
+use jurat_mail::{BlobTransfer, BulletinEffects, BulletinExchange, FileId, FileMessage, Offer};
 use jurat_pbft::{Now, ReplicaId};
 
 use super::{files::Files, seconds};
@@ -10,7 +10,7 @@ use super::{files::Files, seconds};
 /// The transfers of the thread that keeps the bulletins.
 #[derive(Debug, Default)]
 pub(super) struct Transfers {
-    courier: Courier,
+    courier: BlobTransfer,
     /// The last second in which the files were compared with what is needed; `None` if that is due.
     settled: Option<u32>,
 }

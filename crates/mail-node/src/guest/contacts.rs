@@ -20,7 +20,7 @@ pub struct ContactAlarm {
 
 /// The reason why a visit failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(super) enum Trouble {
+pub(super) enum VisitError {
     /// The member does not take this node as a guest.
     #[error("{0}")]
     Refused(String),
@@ -33,12 +33,12 @@ pub(super) enum Trouble {
 
 /// The state of a guest's contact with the council. It stays empty on other followers.
 #[derive(Debug, Default)]
-pub struct Contacts(Mutex<State>);
+pub struct Contacts(Mutex<ContactState>);
 
 #[derive(Debug, Default)]
-struct State {
+struct ContactState {
     /// The result of the last visit to each URL.
-    visits: BTreeMap<String, Result<(), Trouble>>,
+    visits: BTreeMap<String, Result<(), VisitError>>,
     /// Names of the members without a recent sign of life, if they are too many.
     silent: Vec<String>,
     /// Last time at which the copy of the log was current, in milliseconds since the Unix epoch.
@@ -46,7 +46,7 @@ struct State {
 }
 
 impl Contacts {
-    pub(super) fn note(&self, url: &str, result: Result<(), Trouble>) {
+    pub(super) fn note(&self, url: &str, result: Result<(), VisitError>) {
         let member = without_passwords(url);
         let mut state = self.lock();
         match &result {
@@ -84,7 +84,7 @@ impl Contacts {
             .lock()
             .visits
             .values()
-            .any(|visit| matches!(visit, Err(Trouble::Refused(_) | Trouble::Unvouched(_))));
+            .any(|visit| matches!(visit, Err(VisitError::Refused(_) | VisitError::Unvouched(_))));
         self.alarm().filter(|_| is_refused && !self.has_host()).map(|alarm| alarm.text)
     }
 
@@ -96,7 +96,7 @@ impl Contacts {
         match troubles.collect::<Option<Vec<_>>>() {
             Some(all) if !all.is_empty() => {
                 let is_unvouched =
-                    state.visits.values().any(|visit| matches!(visit, Err(Trouble::Unvouched(_))));
+                    state.visits.values().any(|visit| matches!(visit, Err(VisitError::Unvouched(_))));
                 let text = format!("no member carries this node's mail ({})", all.join("; "));
                 Some(ContactAlarm { text, is_unvouched })
             }
@@ -111,7 +111,7 @@ impl Contacts {
         }
     }
 
-    fn lock(&self) -> MutexGuard<'_, State> {
+    fn lock(&self) -> MutexGuard<'_, ContactState> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

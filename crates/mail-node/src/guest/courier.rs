@@ -10,14 +10,14 @@ use jurat_client::{Answer, Line, http_url};
 use jurat_council::MAX_HISTORY_BYTES;
 use jurat_crypto::VerifyingKey;
 use jurat_gossip::Backoff;
-use jurat_mail::{Errand, Session, Ticket};
+use jurat_mail::{GuestRequest, Session, Ticket};
 use serde::de::DeserializeOwned;
 use tokio::{
     task::spawn_blocking,
     time::{Instant, sleep, timeout_at},
 };
 
-use super::{Guest, contacts::Trouble, files::Transfers};
+use super::{Guest, contacts::VisitError, files::FileProgress};
 use crate::{
     bulletins::{Bulletins, fresh_entropy, seconds},
     guest::UNVOUCHED,
@@ -43,7 +43,7 @@ pub(super) struct Courier {
     pub(super) guest: Arc<Guest>,
     pub(super) bulletins: Arc<Bulletins>,
     pub(super) url: String,
-    pub(super) transfers: Transfers,
+    pub(super) transfers: FileProgress,
     /// The progress with the member that last answered at the URL. It outlasts a broken line.
     session: Option<(VerifyingKey, Session)>,
     backoff: Backoff,
@@ -56,7 +56,7 @@ impl Courier {
             guest: guest.clone(),
             bulletins: bulletins.clone(),
             url: url.into(),
-            transfers: Transfers::default(),
+            transfers: FileProgress::default(),
             session: None,
             backoff: Backoff::new(RESTS.0, RESTS.1),
             council_due: Instant::now(),
@@ -72,7 +72,7 @@ impl Courier {
     }
 
     /// Visits the member until a request fails.
-    async fn keep_visiting(&mut self) -> Result<(), Trouble> {
+    async fn keep_visiting(&mut self) -> Result<(), VisitError> {
         let mut stored = self.bulletins.stored();
         let host: HostJson =
             serde_json::from_slice(&self.ask(PATH, None, MAX_VISIT_BYTES).await?).map_err(failed)?;
@@ -107,7 +107,7 @@ impl Courier {
     }
 
     /// Refuses a member whose key is reported stolen. Its thief could open each visit, and drop what was handed over.
-    async fn check_not_stolen(&self, member: VerifyingKey) -> Result<(), Trouble> {
+    async fn check_not_stolen(&self, member: VerifyingKey) -> Result<(), VisitError> {
         let is_stolen =
             self.bulletins.call(move |exchange, _| exchange.stolen_keys().contains(member.as_bytes()));
         if is_stolen.await.ok_or_else(stopping)? {
@@ -118,7 +118,7 @@ impl Courier {
         Ok(())
     }
 
-    async fn learn_of_council(&mut self) -> Result<(), Trouble> {
+    async fn learn_of_council(&mut self) -> Result<(), VisitError> {
         if self.guest.has_log || Instant::now() < self.council_due {
             return Ok(());
         }
@@ -130,7 +130,7 @@ impl Courier {
     }
 
     /// Makes a visit. Returns false if there was no reason for one.
-    async fn visit(&mut self, member: VerifyingKey, polls: bool) -> Result<bool, Trouble> {
+    async fn visit(&mut self, member: VerifyingKey, polls: bool) -> Result<bool, VisitError> {
         let known = self.session.take().filter(|(known, _)| *known == member);
         let mut session = known.map_or_else(|| Session::new(member), |(_, session)| session);
         let begun = self
@@ -139,7 +139,7 @@ impl Courier {
         let (visit, mut session) = begun.await.ok_or_else(stopping)?;
 
         let reply = match visit {
-            Some(visit) => self.send(&member, &Errand::Mail(visit)).await.map(Some),
+            Some(visit) => self.send(&member, &GuestRequest::Mail(visit)).await.map(Some),
             None => Ok(None),
         };
         let Ok(Some(reply)) = reply else {
@@ -173,8 +173,8 @@ impl Courier {
     pub(super) async fn send<T: DeserializeOwned>(
         &self,
         member: &VerifyingKey,
-        errand: &Errand,
-    ) -> Result<T, Trouble> {
+        errand: &GuestRequest,
+    ) -> Result<T, VisitError> {
         let now = seconds(self.guest.clock.now());
         let sealed = Ticket::seal(
             errand,
@@ -188,7 +188,7 @@ impl Courier {
         ticket.open_reply(&reply).ok_or_else(|| failed("the reply is not the member's"))
     }
 
-    async fn ask(&self, path: &str, body: Option<Vec<u8>>, limit: usize) -> Result<Bytes, Trouble> {
+    async fn ask(&self, path: &str, body: Option<Vec<u8>>, limit: usize) -> Result<Bytes, VisitError> {
         let url = format!("{}{path}", http_url(&self.url));
         let patience = Line::to(&url).extend(PATIENCE, RADIO_REPLY_BYTES + body.as_ref().map_or(0, Vec::len));
         let request = match body {
@@ -205,18 +205,18 @@ impl Courier {
         let reason: String =
             reason.chars().filter(|letter| !letter.is_control()).take(REASON_CHARS).collect();
         Err(match status {
-            StatusCode::FORBIDDEN if reason.contains(UNVOUCHED) => Trouble::Unvouched(reason),
-            StatusCode::FORBIDDEN => Trouble::Refused(reason),
+            StatusCode::FORBIDDEN if reason.contains(UNVOUCHED) => VisitError::Unvouched(reason),
+            StatusCode::FORBIDDEN => VisitError::Refused(reason),
             StatusCode::NOT_FOUND => failed("it takes no guests: it is not a member"),
-            _ => Trouble::Failed(reason),
+            _ => VisitError::Failed(reason),
         })
     }
 }
 
-pub(super) fn failed(error: impl std::fmt::Display) -> Trouble {
-    Trouble::Failed(error.to_string())
+pub(super) fn failed(error: impl std::fmt::Display) -> VisitError {
+    VisitError::Failed(error.to_string())
 }
 
-fn stopping() -> Trouble {
+fn stopping() -> VisitError {
     failed("this node stops")
 }

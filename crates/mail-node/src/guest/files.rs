@@ -9,11 +9,11 @@ use std::{
 use jurat_client::Line;
 use jurat_codec::EntryBytes;
 use jurat_crypto::VerifyingKey;
-use jurat_mail::{Errand, FileId, Offer};
+use jurat_mail::{FileId, GuestRequest, Offer};
 use tokio::{task::spawn_blocking, time::Instant};
 
 use super::{
-    contacts::Trouble,
+    contacts::VisitError,
     courier::{Courier, failed},
 };
 use crate::{
@@ -62,7 +62,7 @@ impl Leases {
 
 /// One courier's progress with files.
 #[derive(Debug, Default)]
-pub(super) struct Transfers {
+pub(super) struct FileProgress {
     /// The number of chunks that the member has of each offered file.
     handed: BTreeMap<FileId, u32>,
     /// The time of the next attempt, and the last pause, for each file that made no progress.
@@ -71,7 +71,7 @@ pub(super) struct Transfers {
     chunks: u32,
 }
 
-enum Job {
+enum FileJob {
     Upload(Offer),
     /// Fetch the chunks from this one on.
     Download(u32),
@@ -79,13 +79,13 @@ enum Job {
 
 impl Courier {
     /// Tries to move a part of one file. Returns false if no file is due.
-    pub(super) async fn move_files(&mut self, member: &VerifyingKey) -> Result<bool, Trouble> {
+    pub(super) async fn move_files(&mut self, member: &VerifyingKey) -> Result<bool, VisitError> {
         let Some((id, job)) = self.next_job().await? else { return Ok(false) };
         let count = self.transfers.chunks.max(1);
         let start = Instant::now();
         let moved = match job {
-            Job::Upload(offer) => self.upload(member, offer, count).await,
-            Job::Download(from) => self.download(member, id, from, count).await,
+            FileJob::Upload(offer) => self.upload(member, offer, count).await,
+            FileJob::Download(from) => self.download(member, id, from, count).await,
         };
 
         let transfers = &mut self.transfers;
@@ -109,15 +109,16 @@ impl Courier {
         moved.map(|_| true)
     }
 
-    async fn next_job(&mut self) -> Result<Option<(FileId, Job)>, Trouble> {
+    async fn next_job(&mut self) -> Result<Option<(FileId, FileJob)>, VisitError> {
         let (offers, missing) = self.with_files(|files| (files.offers(), files.missing())).await?;
-        let Transfers { handed, stalled, .. } = &mut self.transfers;
+        let FileProgress { handed, stalled, .. } = &mut self.transfers;
         handed.retain(|id, _| offers.iter().any(|offer| offer.id == *id));
         let uploads = offers
             .into_iter()
             .filter(|offer| handed.get(&offer.id).is_none_or(|have| *have < offer.id.chunks()));
-        let downloads = missing.into_iter().map(|(id, have)| (id, Job::Download(have)));
-        let mut jobs: Vec<_> = uploads.map(|offer| (offer.id, Job::Upload(offer))).chain(downloads).collect();
+        let downloads = missing.into_iter().map(|(id, have)| (id, FileJob::Download(have)));
+        let mut jobs: Vec<_> =
+            uploads.map(|offer| (offer.id, FileJob::Upload(offer))).chain(downloads).collect();
         stalled.retain(|id, _| jobs.iter().any(|(file, _)| file == id));
 
         jobs.retain(|(id, _)| stalled.get(id).is_none_or(|(due, _)| *due <= Instant::now()));
@@ -127,7 +128,7 @@ impl Courier {
     }
 
     /// Hands over the next chunks, or asks where to begin. Returns true if that led further.
-    async fn upload(&mut self, member: &VerifyingKey, offer: Offer, count: u32) -> Result<bool, Trouble> {
+    async fn upload(&mut self, member: &VerifyingKey, offer: Offer, count: u32) -> Result<bool, VisitError> {
         let known = self.transfers.handed.get(&offer.id).copied();
         let chunks = match known {
             Some(from) => {
@@ -135,7 +136,7 @@ impl Courier {
             }
             None => None,
         };
-        let errand = Errand::Upload {
+        let errand = GuestRequest::Upload {
             offer,
             from: known.unwrap_or(0),
             chunks: EntryBytes(chunks.unwrap_or_default().into()),
@@ -156,8 +157,8 @@ impl Courier {
         id: FileId,
         from: u32,
         count: u32,
-    ) -> Result<bool, Trouble> {
-        let chunks: EntryBytes = self.send(member, &Errand::Download { id, from, count }).await?;
+    ) -> Result<bool, VisitError> {
+        let chunks: EntryBytes = self.send(member, &GuestRequest::Download { id, from, count }).await?;
         let now = seconds(self.guest.clock.now());
         let have = self.with_files(move |files| files.append(&id, from, &chunks.0, now)).await?;
         Ok(have.map_err(failed)? > from)
@@ -166,7 +167,7 @@ impl Courier {
     async fn with_files<T: Send + 'static>(
         &self,
         work: impl FnOnce(&Files) -> T + Send + 'static,
-    ) -> Result<T, Trouble> {
+    ) -> Result<T, VisitError> {
         let files = self.bulletins.files.clone();
         spawn_blocking(move || work(&files)).await.map_err(failed)
     }

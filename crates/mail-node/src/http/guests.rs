@@ -14,7 +14,7 @@ use jurat_api::HostJson;
 use jurat_codec::EntryBytes;
 use jurat_crypto::VerifyingKey;
 use jurat_http::{Lane, Problem, Reads};
-use jurat_mail::{Errand, GuestStanding, NotHosted, Ticket, TicketError};
+use jurat_mail::{GuestRequest, GuestStanding, NotHosted, Ticket, TicketError};
 
 use super::MailRoutes;
 use crate::{
@@ -46,19 +46,19 @@ pub(super) async fn visit(
     let federation = blocking(&reads, &node, move |node| voucher(node, &guest)).await?;
 
     let reply = match errand {
-        Errand::Mail(visit) => {
+        GuestRequest::Mail(visit) => {
             let hosted =
                 node.bulletins.call(move |exchange, now| exchange.host(&guest, federation, visit, now));
             let reply = hosted.await.unwrap_or(Err(NotHosted::Hasty)).map_err(not_hosted)?;
             ticket.seal_reply(&reply, &mut fresh_entropy())
         }
-        Errand::Upload { offer, from, chunks } => {
+        GuestRequest::Upload { offer, from, chunks } => {
             let take = move |node: &MailRoutes| {
                 Ok(node.bulletins.files.host(&guest, &federation, &offer, from, &chunks.0, now).ok())
             };
             ticket.seal_reply(&blocking(&reads, &node, take).await?, &mut fresh_entropy())
         }
-        Errand::Download { id, from, count } => {
+        GuestRequest::Download { id, from, count } => {
             let read = move |node: &MailRoutes| {
                 node.bulletins
                     .files
@@ -72,7 +72,7 @@ pub(super) async fn visit(
     Ok(([(header::CONTENT_TYPE, OCTETS)], reply.unwrap_or_default()).into_response())
 }
 
-fn open(node: &MailRoutes, body: &[u8], now: u32) -> Result<(Ticket, VerifyingKey, Errand), Problem> {
+fn open(node: &MailRoutes, body: &[u8], now: u32) -> Result<(Ticket, VerifyingKey, GuestRequest), Problem> {
     if body.len() > MAX_VISIT_BYTES {
         let detail = format!("a visit has at most {MAX_VISIT_BYTES} bytes");
         return Err(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too long", detail));

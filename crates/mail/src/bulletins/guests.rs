@@ -34,8 +34,8 @@ use feed::Feed;
 use notice::{Card, Content, Kind, Notice, Slot};
 use notices::Notices;
 pub use sources::Custody;
-pub use ticket::{Errand, Ticket, TicketError};
-pub use visit::{NotHosted, Reply, Session, Visit};
+pub use ticket::{GuestRequest, Ticket, TicketError};
+pub use visit::{MailPoll, NotHosted, Reply, Session};
 
 /// A link key, as it is stored and sent.
 type Key = [u8; 32];

@@ -24,7 +24,7 @@ const TURN_MILLIS: u64 = 50;
 
 /// The letters for one member.
 #[derive(Debug)]
-struct Offer {
+struct LetterQueue {
     key: VerifyingKey,
     queue: VecDeque<Digest>,
     budget: Budget,
@@ -34,12 +34,12 @@ struct Offer {
 
 /// The letters for all members with a link.
 #[derive(Debug, Default)]
-pub(super) struct Offers(BTreeMap<ReplicaId, Offer>);
+pub(super) struct Offers(BTreeMap<ReplicaId, LetterQueue>);
 
 impl Offers {
     /// Begins to offer a member all letters that it should have, once there is a link.
     pub(super) fn open(&mut self, member: ReplicaId, key: VerifyingKey, mail: &MailExchange, now: u64) {
-        let offer = Offer {
+        let offer = LetterQueue {
             key,
             queue: mail.letters_for(&key, true).into(),
             budget: Budget::new(PACE.0, PACE.1, now),

@@ -126,13 +126,13 @@ impl Link {
 
 /// The transfers between this node and the other members. Times are in milliseconds.
 #[derive(Debug, Default)]
-pub struct Courier {
+pub struct BlobTransfer {
     links: BTreeMap<ReplicaId, Link>,
     offers: Vec<Offer>,
     outbox: Vec<(ReplicaId, FileMessage)>,
 }
 
-impl Courier {
+impl BlobTransfer {
     /// Sets the linked members that take files.
     pub fn set_links(&mut self, members: &BTreeMap<ReplicaId, VerifyingKey>, now: u64) {
         self.links.retain(|member, _| members.contains_key(member));

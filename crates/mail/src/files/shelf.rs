@@ -147,7 +147,7 @@ pub struct Sweep {
 
 /// The accounts of a node's sealed files. Times are seconds since the Unix epoch.
 #[derive(Debug)]
-pub struct Shelf {
+pub struct BlobStore {
     own: [u8; 32],
     max_file: u64,
     is_guest: bool,
@@ -161,7 +161,7 @@ pub struct Shelf {
     spent: BTreeMap<FileId, u32>,
 }
 
-impl Shelf {
+impl BlobStore {
     /// Creates the empty shelf of a node whose files have at most `max_file` bytes.
     #[must_use]
     pub fn new(own: &VerifyingKey, max_file: u64) -> Self {

@@ -49,7 +49,7 @@ fn opened(attachment: &Attachment, chunks: &[Vec<u8>]) -> Option<Vec<u8>> {
 }
 
 /// Pays for a file at the present price. Returns the work, in stamps of the least effort.
-fn buy(shelf: &mut Shelf, id: FileId, now: u32) -> Result<u32, NotPaid> {
+fn buy(shelf: &mut BlobStore, id: FileId, now: u32) -> Result<u32, NotPaid> {
     let price = shelf.price(&id, LEAST, EffortRule::Linear)?;
     shelf.sell(
         &Payment::new(id, key(1), UnixSeconds(now), price),
@@ -109,7 +109,7 @@ fn a_payment_is_good_for_one_file_one_node_and_one_day() {
 
 #[test]
 fn payments_that_were_made_in_parallel_meet_the_risen_price() {
-    let mut shelf = Shelf::new(&key(1), MAX_FILE);
+    let mut shelf = BlobStore::new(&key(1), MAX_FILE);
     let payments = (0..20).map(|number| Payment::new(id(number, MAX_FILE), key(1), UnixSeconds(NOW), LEAST));
     assert_eq!(
         payments
@@ -121,7 +121,7 @@ fn payments_that_were_made_in_parallel_meet_the_risen_price() {
 
 #[test]
 fn an_abandoned_upload_goes_after_a_day_and_an_unsaved_file_stays() {
-    let mut shelf = Shelf::new(&key(1), MAX_FILE);
+    let mut shelf = BlobStore::new(&key(1), MAX_FILE);
     let [abandoned, unsaved, erased] = [1, 2, 3].map(|number| id(number, 10_000_000));
     for (id, have) in [(abandoned, 5), (unsaved, unsaved.chunks), (erased, erased.chunks)] {
         assert_eq!(buy(&mut shelf, id, NOW), Ok(16));
@@ -142,7 +142,7 @@ fn an_abandoned_upload_goes_after_a_day_and_an_unsaved_file_stays() {
 
 #[test]
 fn a_member_that_offers_too_much_takes_only_its_own_room_and_not_for_ever() {
-    let mut shelf = Shelf::new(&key(1), MAX_FILE);
+    let mut shelf = BlobStore::new(&key(1), MAX_FILE);
     let offer = |number| Offer { id: id(number, MAX_FILE), until: u32::MAX, letter: None, for_guest: false };
     assert_eq!((0..30).filter(|number| shelf.accept(&key(2), &offer(*number), NOW)).count(), 20);
     assert!(shelf.accept(&key(3), &offer(30), NOW));
@@ -158,7 +158,7 @@ fn a_reader_serves_the_file_of_a_post_exactly_as_long_as_any_other_member() {
     };
     // No reader, a reader, and a reader that got tired of waiting for the offer.
     for needs in [BTreeMap::new(), [need(NOW)].into(), [need(NOW - 60)].into()] {
-        let mut shelf = Shelf::new(&key(1), MAX_FILE);
+        let mut shelf = BlobStore::new(&key(1), MAX_FILE);
         shelf.settle(&needs, |_, _| false, NOW);
         assert!(shelf.accept(&key(2), &offer, NOW));
         shelf.advance(&file, file.chunks, NOW);
@@ -172,7 +172,7 @@ fn a_reader_serves_the_file_of_a_post_exactly_as_long_as_any_other_member() {
 
 #[test]
 fn invented_files_keep_no_real_one_from_a_guest() {
-    let mut shelf = Shelf::new(&key(1), MAX_FILE);
+    let mut shelf = BlobStore::new(&key(1), MAX_FILE);
     shelf.work_as_guest();
     let need = Need { account: Account::Sources, since: NOW, is_read: false, is_secret: false };
     let mut needs: BTreeMap<_, _> = (0..20).map(|number| (id(number, MAX_FILE), need)).collect();
@@ -191,7 +191,7 @@ fn invented_files_keep_no_real_one_from_a_guest() {
 
 #[test]
 fn the_guests_of_one_federation_leave_room_for_others() {
-    let mut shelf = Shelf::new(&key(1), MAX_FILE);
+    let mut shelf = BlobStore::new(&key(1), MAX_FILE);
     let mut hand_in = |federation, number| {
         let offer = Offer { id: id(number, MAX_FILE), until: u32::MAX, letter: None, for_guest: false };
         shelf.host(&key(5), federation, &offer, NOW);
@@ -205,7 +205,7 @@ fn the_guests_of_one_federation_leave_room_for_others() {
 fn nobody_shortens_the_life_of_a_guests_file() {
     let offer = Offer { id: id(1, 1), until: NOW + 1_000, letter: None, for_guest: true };
     for short in [Offer { until: NOW + 1, ..offer }, Offer { letter: Some(Digest::of(b"other")), ..offer }] {
-        let mut shelf = Shelf::new(&key(1), MAX_FILE);
+        let mut shelf = BlobStore::new(&key(1), MAX_FILE);
         shelf.accept(&key(2), &short, NOW);
         shelf.advance(&offer.id, 1, NOW);
         assert!(shelf.host(&key(5), "fed:press", &offer, NOW));
@@ -220,7 +220,7 @@ fn a_file_that_comes_again_is_treated_alike_by_its_reader_and_by_any_other_membe
     let file = id(1, 100_000);
     let offer = Offer { id: file, until: NOW + 100, letter: None, for_guest: false };
     let need = Need { account: Account::Node([2; 32]), since: NOW, is_read: false, is_secret: true };
-    let ways: [&dyn Fn(&mut Shelf) -> bool; 4] = [
+    let ways: [&dyn Fn(&mut BlobStore) -> bool; 4] = [
         &|shelf| shelf.accept(&key(3), &offer, NOW),
         &|shelf| shelf.accept_copy(&key(3), &offer, NOW),
         &|shelf| shelf.host(&key(5), "fed:lab", &offer, NOW),
@@ -228,7 +228,7 @@ fn a_file_that_comes_again_is_treated_alike_by_its_reader_and_by_any_other_membe
     ];
     for way in ways {
         let [other, reader] = [BTreeMap::new(), [(file, need)].into()].map(|needs| {
-            let mut shelf = Shelf::new(&key(1), MAX_FILE);
+            let mut shelf = BlobStore::new(&key(1), MAX_FILE);
             shelf.settle(&needs, |_, _| false, NOW + 60);
             assert_eq!(shelf.missing(), [], "nobody asks without an offer");
             shelf.accept(&key(2), &Offer { until: NOW - 1, ..offer }, NOW - 1);
@@ -253,7 +253,7 @@ fn a_file_that_comes_again_is_treated_alike_by_its_reader_and_by_any_other_membe
 #[test]
 fn a_dismissed_guest_gives_its_room_back_at_all_members() {
     let offer = |number| Offer { id: id(number, MAX_FILE), until: u32::MAX, letter: None, for_guest: true };
-    let [mut host, mut other] = [1, 2].map(|member| Shelf::new(&key(member), MAX_FILE));
+    let [mut host, mut other] = [1, 2].map(|member| BlobStore::new(&key(member), MAX_FILE));
     for number in 0..20 {
         host.host(&key(if number == 0 { 6 } else { 5 }), "fed:lab", &offer(number), NOW);
         other.accept(&key(1), &offer(number), NOW);
@@ -276,7 +276,7 @@ fn a_dismissed_guest_gives_its_room_back_at_all_members() {
 #[test]
 fn nobody_shortens_the_life_of_a_file_that_a_source_has_paid_for_here() {
     let file = id(1, 1);
-    let mut shelf = Shelf::new(&key(1), MAX_FILE);
+    let mut shelf = BlobStore::new(&key(1), MAX_FILE);
     shelf.accept(&key(2), &Offer { id: file, until: NOW + 1, letter: None, for_guest: true }, NOW);
     shelf.advance(&file, 1, NOW);
     let payment = Payment::new(file, key(5), UnixSeconds(NOW), LEAST);
@@ -292,7 +292,7 @@ fn the_file_of_a_tip_waits_for_a_month_unless_its_only_addressee_confirms_it() {
     for (paid_for, confirming, stays) in
         [(&[ana][..], ana, false), (&[ana], eve, true), (&[ana, eve], eve, true), (&[eve, ana], eve, true)]
     {
-        let mut shelf = Shelf::new(&key(1), MAX_FILE);
+        let mut shelf = BlobStore::new(&key(1), MAX_FILE);
         for guest in paid_for {
             let payment = Payment::new(file, key(1), UnixSeconds(NOW), LEAST);
             shelf.sell(&payment, LEAST, EffortRule::Linear, Addressee::Guest(Some(*guest)), NOW).unwrap();
@@ -309,7 +309,7 @@ proptest! {
     /// The manual states this cost.
     #[test]
     fn filling_the_room_of_sources_costs_as_much_in_files_of_any_sizes(lengths in prop::collection::vec(1..=MAX_FILE, 0..40)) {
-        let mut shelf = Shelf::new(&key(1), MAX_FILE);
+        let mut shelf = BlobStore::new(&key(1), MAX_FILE);
         let lengths = lengths.into_iter().chain(std::iter::repeat_n(1, 3_200));
         let work: u32 = (0..).zip(lengths).filter_map(|(number, length)| buy(&mut shelf, id(number, length), NOW).ok()).sum();
         prop_assert_eq!(buy(&mut shelf, id(u32::MAX, 1), NOW), Err(NotPaid::Full));
@@ -321,7 +321,7 @@ proptest! {
     fn a_file_arrives_if_one_member_gives_it(losses in prop::collection::vec(any::<bool>(), 0..30)) {
         let file = id(1, 2 << 20);
         let links: BTreeMap<_, _> = (0..4_u8).map(|member| (ReplicaId(member.into()), key(member))).collect();
-        let mut couriers: [Courier; 4] = Default::default();
+        let mut couriers: [BlobTransfer; 4] = Default::default();
         for courier in &mut couriers { courier.set_links(&links, 0); }
         couriers[0].reset(ReplicaId(0));
         let mut losses = VecDeque::from(losses);

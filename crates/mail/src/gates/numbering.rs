@@ -17,7 +17,7 @@ const MAX_GAPS: usize = 1_024;
 
 /// Posts that were skipped, with numbers from `first` up to and without `end`.
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct Gap {
+struct SkippedPosts {
     author: [u8; 32],
     first: u32,
     end: u32,
@@ -36,7 +36,7 @@ pub(crate) struct Numbering {
     own: (u32, u64),
     /// The highest number of each other member.
     highest: BTreeMap<[u8; 32], u32>,
-    gaps: VecDeque<Gap>,
+    gaps: VecDeque<SkippedPosts>,
 }
 
 impl Numbering {
@@ -68,7 +68,7 @@ impl Numbering {
 
         if number > first {
             self.gaps.truncate(MAX_GAPS - 1);
-            self.gaps.push_front(Gap {
+            self.gaps.push_front(SkippedPosts {
                 author,
                 first,
                 end: number,
@@ -102,7 +102,7 @@ mod pins {
 
     #[test]
     fn numbering() {
-        let gaps = [Gap { author: [1; 32], first: 2, end: 3, missing: 4, before: digest(5) }].into();
+        let gaps = [SkippedPosts { author: [1; 32], first: 2, end: 3, missing: 4, before: digest(5) }].into();
         check(
             "gate numbering",
             &[Numbering { joined: 6, own: (7, 8), highest: [([9; 32], 10)].into(), gaps }],

@@ -37,14 +37,14 @@ impl Filing {
 
 /// All remembered letters.
 #[derive(Debug, Default)]
-pub(super) struct Filings {
+pub(super) struct ReplayCache {
     letters: BTreeMap<Digest, Filing>,
     /// Letters by author, in the order in which they were written.
     written: BTreeSet<([u8; 32], u64, Digest)>,
     counts: BTreeMap<[u8; 32], usize>,
 }
 
-impl Filings {
+impl ReplayCache {
     pub(super) fn contains(&self, id: &Digest) -> bool {
         self.letters.contains_key(id)
     }
@@ -112,7 +112,7 @@ mod tests {
 
     #[test]
     fn a_full_memory_forgets_the_oldest_and_takes_none_as_old() {
-        let (mut filings, author) = (Filings::default(), [1; 32]);
+        let (mut filings, author) = (ReplayCache::default(), [1; 32]);
         let name = |sequence: u64| Digest::of(&sequence.to_be_bytes());
         let filing = |sequence: u64| Filing { author, sequence, until: UnixSeconds(u32::MAX) };
         let last = MAX_REMEMBERED_OF_ONE as u64;

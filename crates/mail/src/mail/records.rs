@@ -61,12 +61,12 @@ impl<V> Table<V> {
     }
 }
 
-trait Stored {
+trait StoredRecords {
     fn restore(&mut self, id: Digest, row: &[u8]);
     fn take_changes(&mut self, kind: u8) -> Vec<RecordChange>;
 }
 
-impl<V: Serialize + DeserializeOwned> Stored for Table<V> {
+impl<V: Serialize + DeserializeOwned> StoredRecords for Table<V> {
     fn restore(&mut self, id: Digest, row: &[u8]) {
         self.rows.extend(codec::decode(row).map(|value| (id, value)));
     }
@@ -112,7 +112,7 @@ pub(crate) struct Records {
 
 impl Records {
     /// Returns each table with the kind of its rows. Lower kinds belong to mail, gates and notices.
-    fn tables(&mut self) -> [(u8, &mut dyn Stored); 14] {
+    fn tables(&mut self) -> [(u8, &mut dyn StoredRecords); 14] {
         [
             (33, &mut self.reached),
             (34, &mut self.replaced),

@@ -29,7 +29,7 @@ const DISMISSAL: &str = "remove enrolment.json from the node's directory";
 
 /// The part of an enrolment that has not taken effect.
 #[derive(Default)]
-pub(super) struct Progress {
+pub(super) struct EnrolmentProgress {
     /// The first operation that the registry would accept.
     pub(super) next: Option<SignedOperation>,
     /// The way to do that operation's work by hand.
@@ -38,7 +38,7 @@ pub(super) struct Progress {
     refusals: Vec<Trouble>,
 }
 
-impl Progress {
+impl EnrolmentProgress {
     pub(super) const fn is_finished(&self) -> bool {
         self.next.is_none() && self.refusals.is_empty()
     }
@@ -62,8 +62,8 @@ impl Progress {
 }
 
 /// Compares a node's enrolment with its registry. This may wait for the registry's readers.
-pub(super) fn progress(shared: &Shared, config: &Config) -> Progress {
-    let mut progress = Progress::default();
+pub(super) fn progress(shared: &Shared, config: &Config) -> EnrolmentProgress {
+    let mut progress = EnrolmentProgress::default();
     let enrolment = match Enrolment::read(config) {
         Ok(Some(enrolment)) if !shared.member.detail().is_former_member() => enrolment,
         Ok(_) => return progress,

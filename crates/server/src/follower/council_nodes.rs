@@ -65,11 +65,11 @@ pub(crate) struct CouncilNodes {
 #[derive(Debug)]
 struct Node {
     url: String,
-    standing: Mutex<Standing>,
+    standing: Mutex<NodeHealth>,
 }
 
 #[derive(Debug)]
-struct Standing {
+struct NodeHealth {
     backoff: Backoff,
     rests_until: Option<Instant>,
     error: String,
@@ -105,7 +105,7 @@ impl CouncilNodes {
             Ok(Source::Http(url)) if known(&url).is_some() => known(&url),
             Ok(Source::Http(url)) => Some(Arc::new(Node {
                 url,
-                standing: Mutex::new(Standing {
+                standing: Mutex::new(NodeHealth {
                     backoff: Backoff::new(FIRST_REST, LONGEST_REST),
                     rests_until: None,
                     error: String::new(),
@@ -255,7 +255,7 @@ impl CouncilNodes {
 }
 
 impl Node {
-    fn lock(&self) -> MutexGuard<'_, Standing> {
+    fn lock(&self) -> MutexGuard<'_, NodeHealth> {
         self.standing.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

@@ -17,7 +17,7 @@ use jurat_http::headers::{BRIEF, TEXT};
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Selection {
+pub(crate) struct CheckpointQuery {
     /// Size of a certified tree. Without it, the tree is that of `/checkpoint`.
     size: Option<u64>,
 }
@@ -26,9 +26,9 @@ pub(crate) struct Selection {
 pub(crate) async fn get(
     State(shared): State<Arc<Shared>>,
     reads: Reads,
-    query: Result<Query<Selection>, QueryRejection>,
+    query: Result<Query<CheckpointQuery>, QueryRejection>,
 ) -> Result<Response, Problem> {
-    let Query(Selection { size }) =
+    let Query(CheckpointQuery { size }) =
         query.map_err(|error| Problem::new(StatusCode::BAD_REQUEST, "not a query", error.body_text()))?;
     reads.run(Lane::Lookup, move || signed(&shared, size)).await
 }

@@ -2,12 +2,12 @@
 
 use prometheus_client::{collector::Collector, encoding::DescriptorEncoder};
 
-use jurat_backup::Progress;
+use jurat_backup::PublishProgress;
 use jurat_http::metrics::{plain_counters, plain_gauges};
 
 /// Metrics of a node that publishes its log.
 #[derive(Debug)]
-pub(crate) struct PublishMetrics(pub(crate) Progress);
+pub(crate) struct PublishMetrics(pub(crate) PublishProgress);
 
 impl Collector for PublishMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), std::fmt::Error> {

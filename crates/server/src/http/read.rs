@@ -23,7 +23,7 @@ use crate::{
     problems::{Alarm, AlarmKind},
     witness::NodeWitness,
 };
-use jurat_backup::Progress;
+use jurat_backup::PublishProgress;
 use jurat_http::headers::{BRIEF, JSON, TEXT};
 
 /// Creates the checkpoint of an empty log, signed with a member's log key. It needs no quorum.
@@ -69,7 +69,7 @@ pub(crate) async fn status(State(shared): State<Arc<Shared>>) -> Response {
 /// Returns alarms about evidence that is stored here. They persist as long as the files exist.
 pub(crate) fn alarms(shared: &Shared) -> Vec<Alarm> {
     let mut alarms = own_alarms(shared);
-    alarms.extend(shared.publishing.as_ref().and_then(Progress::alarm).map(Alarm::other));
+    alarms.extend(shared.publishing.as_ref().and_then(PublishProgress::alarm).map(Alarm::other));
     alarms
 }
 

@@ -15,7 +15,7 @@ use crate::{
     problems::{Alarm, AlarmKind, MemberProblems},
     witness::NodeWitness,
 };
-use jurat_backup::Progress;
+use jurat_backup::PublishProgress;
 use jurat_config::WithheldFile;
 use jurat_content::PhotoLists;
 use jurat_mail_node::Bulletins;
@@ -29,7 +29,7 @@ pub(crate) struct Shared {
     pub(crate) plain_signer: Arc<PlainSigner>,
     pub(crate) mirrors: Mirrors,
     /// Progress of publishing, if the node publishes its log.
-    pub(crate) publishing: Option<Progress>,
+    pub(crate) publishing: Option<PublishProgress>,
     /// The last registry operation that waited for a synchronous copy at the start.
     pub(crate) held_operation: Option<LeafIndex>,
     pub(crate) bulletins: Arc<Bulletins>,

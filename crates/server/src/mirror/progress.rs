@@ -12,13 +12,13 @@ const FIRST_REPORT: Duration = Duration::from_secs(1);
 const INTERVAL: Duration = Duration::from_secs(5);
 
 /// The progress of one round.
-pub(super) struct Progress {
+pub(super) struct RoundProgress {
     /// End of the furthest stored bundle.
     copied: u64,
     next_report: Instant,
 }
 
-impl Progress {
+impl RoundProgress {
     pub(super) fn begin() -> Self {
         Self { copied: 0, next_report: Instant::now() + FIRST_REPORT }
     }

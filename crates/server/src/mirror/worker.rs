@@ -24,7 +24,7 @@ use super::{
     council::FollowedCouncil,
     empty_log::NamesEmptyLog,
     peers::{Peers, Written},
-    progress::Progress,
+    progress::RoundProgress,
     redactions::{Redactions, Suppliers},
     state::LogShown,
 };
@@ -130,7 +130,7 @@ impl Worker<'_> {
         }
 
         let clock = Clock::start();
-        let mut progress = Progress::begin();
+        let mut progress = RoundProgress::begin();
         loop {
             let now = clock.steady();
             let due = follower.next_wakeup();
@@ -139,7 +139,7 @@ impl Worker<'_> {
                 return Ok(());
             }
             let outputs = if due.is_some_and(|due| due <= now) {
-                progress = Progress::begin();
+                progress = RoundProgress::begin();
                 follower.wake(now, rand::random())
             } else {
                 let wait = due.map_or(LONGEST_SLEEP, |due| Duration::from_millis(due.0 - now.0));

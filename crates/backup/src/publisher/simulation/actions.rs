@@ -10,7 +10,7 @@ use super::{
     World, erased_by,
     node::{Bug, Node},
 };
-use crate::publisher::place::tile_at;
+use crate::publisher::destination::tile_at;
 
 /// Maximum number of nodes that run at once.
 const MAX_WRITERS: usize = 3;

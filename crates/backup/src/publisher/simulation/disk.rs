@@ -5,7 +5,7 @@ use std::{path::Path, sync::Arc};
 use jurat_store::{Fault, MemFs, MirrorWriter, Survivors, Vfs as _};
 use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
 
-use super::store::{Files, State};
+use super::store::{CloudState, Files};
 
 /// The directory of the copy.
 pub(super) const ROOT: &str = "/copy";
@@ -34,7 +34,7 @@ pub(super) fn edit(disk: &MemFs, name: &str, content: Option<&[u8]>) {
     }
 }
 
-impl State {
+impl CloudState {
     /// Sets the faults that the next thread of a node meets. It has the directory's lock, so no other runs meanwhile.
     pub(super) fn lend_disk(&mut self, node: usize) {
         let Some(disk) = &self.disk else { return };

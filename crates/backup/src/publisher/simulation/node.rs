@@ -30,21 +30,21 @@ use super::{
     store::{Client, Cloud, Job},
 };
 use crate::publisher::{
-    Place, Progress, Publisher, bucket::Bucket, commit::Committed, directory::Directory, place::PublishError,
-    s3::Folder, source::Source, transport::Endpoint, upkeep::Upkeep,
+    Destination, PublishProgress, Publisher, bucket::Bucket, commit::Committed, destination::PublishError,
+    directory::Directory, s3::BucketFolder, source::Source, transport::Endpoint, upkeep::Upkeep,
 };
 use jurat_config::NodeFiles;
 use jurat_config::{Config, NewCopy, Withheld, layout::RELEASED};
 use jurat_content::PhotoLists;
 
 /// The publisher takes a runtime and a folder for a real bucket. A simulated one uses neither.
-static UNUSED: LazyLock<(Runtime, Folder)> = LazyLock::new(|| {
+static UNUSED: LazyLock<(Runtime, BucketFolder)> = LazyLock::new(|| {
     let (url, patience) = (Servers::parse("http://127.0.0.1:1/copy").unwrap(), Duration::ZERO);
     let outgoing = Outgoing::new(&config().outgoing.of_client(), patience).unwrap();
     let endpoint = Endpoint { outgoing, url, patience, is_synchronous: true };
     (
         Builder::new_current_thread().build().unwrap(),
-        Folder::new(toml::from_str("to = ''").unwrap(), endpoint),
+        BucketFolder::new(toml::from_str("to = ''").unwrap(), endpoint),
     )
 });
 
@@ -271,7 +271,7 @@ impl Node {
         self.process = None;
     }
 
-    pub(super) fn progress(&self) -> &Progress {
+    pub(super) fn progress(&self) -> &PublishProgress {
         &self.process.as_ref().unwrap().publisher.progress
     }
 
@@ -304,9 +304,9 @@ impl Node {
             Some(disk) => {
                 let mut directory = Directory::at(ROOT.into());
                 directory.vfs = Arc::new(disk.clone());
-                Place::Directory(directory)
+                Destination::Directory(directory)
             }
-            None => Place::Bucket(UNUSED.1.clone(), Bucket::default()),
+            None => Destination::Bucket(UNUSED.1.clone(), Bucket::default()),
         };
         let log = self.store.reader();
         let cosigners = Cosigners::Council(watch::channel(self.identity.history.clone()).1);
@@ -329,7 +329,7 @@ impl Node {
         .replicating(Some(replication.clone()), Some(true), None);
 
         let progress = publisher.progress();
-        if let Place::Bucket(_, bucket) = &mut publisher.place {
+        if let Destination::Bucket(_, bucket) = &mut publisher.place {
             bucket.simulated =
                 Some(Client { cloud: self.cloud.clone(), node: self.id, progress: progress.clone() });
             bucket.is_synchronous &= self.bug != Some(Bug::Hurries);

@@ -15,17 +15,17 @@ use super::{store::Files, tile_at};
 use crate::{
     batches::{last_decided, published_batches},
     publisher::{CHECKPOINT, bucket_reader::unless_shadow},
-    salvage::certified_checkpoint,
+    recovery::certified_checkpoint,
 };
 
 /// The files of a copy, as a source of tiles.
 #[derive(Clone, Copy)]
-pub(super) struct Tiles<'a> {
+pub(super) struct CloudTiles<'a> {
     pub(super) files: &'a Files,
     pub(super) is_bucket: bool,
 }
 
-impl Tiles<'_> {
+impl CloudTiles<'_> {
     pub(super) fn get(self, name: &str) -> Option<Vec<u8>> {
         let read = |name: &str| Ok::<_, Infallible>(self.files.get(name).cloned());
         let Ok(content) = if self.is_bucket { unless_shadow(name, read) } else { read(name) };
@@ -33,7 +33,7 @@ impl Tiles<'_> {
     }
 }
 
-impl Fetch for Tiles<'_> {
+impl Fetch for CloudTiles<'_> {
     type Error = Infallible;
 
     fn fetch(&mut self, path: &str, _: usize) -> Result<Option<Vec<u8>>, Infallible> {
@@ -42,15 +42,15 @@ impl Fetch for Tiles<'_> {
 }
 
 /// The log at the last checkpoint of a copy.
-pub(super) struct CopiedLog<'a> {
+pub(super) struct ReferenceLog<'a> {
     pub(super) checkpoint: Checkpoint,
-    tiles: Tiles<'a>,
-    reader: LogReader<Tiles<'a>>,
+    tiles: CloudTiles<'a>,
+    reader: LogReader<CloudTiles<'a>>,
 }
 
-impl<'a> CopiedLog<'a> {
+impl<'a> ReferenceLog<'a> {
     /// Finds the last certified checkpoint, and verifies the tiles at its edge.
-    pub(super) fn open(tiles: Tiles<'a>, history: &CouncilHistory) -> Result<Self, String> {
+    pub(super) fn open(tiles: CloudTiles<'a>, history: &CouncilHistory) -> Result<Self, String> {
         let decided = |from: Option<&Checkpoint>| last_decided(from, |name, _| tiles.get(name));
         let shown = tiles.get(CHECKPOINT).and_then(|note| Note::parse(&note).ok()).or_else(|| decided(None));
         let shown =

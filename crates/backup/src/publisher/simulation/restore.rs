@@ -10,15 +10,15 @@ use super::{
     World,
     backup::NodeBackup,
     node::{Node, config_in},
-    reader::Tiles,
+    reader::CloudTiles,
     store,
 };
 use crate::{
     examine,
     publisher::CHECKPOINT,
     restore::{
-        Files, Operator, Published, ReadFailure, Remains, Restoration, RestoreError, RestoreLoss,
-        RestoreRequest, RestoreStop, SoloNode, restore,
+        LogFiles, Operator, Published, ReadFailure, Restoration, RestoreError, RestoreLoss, RestoreRequest,
+        RestoreSources, RestoreStop, SoloNode, restore,
     },
 };
 use jurat_config::layout::BACKUP_LOG;
@@ -30,9 +30,9 @@ struct Snapshot {
     is_bucket: bool,
 }
 
-impl Files for Snapshot {
+impl LogFiles for Snapshot {
     fn get(&self, path: &str, _: usize) -> Result<Option<Vec<u8>>, ReadFailure> {
-        Ok(Tiles { files: &self.files, is_bucket: self.is_bucket }.get(path))
+        Ok(CloudTiles { files: &self.files, is_bucket: self.is_bucket }.get(path))
     }
 }
 
@@ -75,15 +75,15 @@ impl World {
     }
 
     /// Returns the operator's receipts: that of each withheld entry from an index on.
-    fn receipts_from(&self, first: u64) -> Remains {
-        let mut remains = Remains::default();
+    fn receipts_from(&self, first: u64) -> RestoreSources {
+        let mut sources = RestoreSources::default();
         for batches in self.branches.values() {
             let entries = (0..).zip(batches.iter().flat_map(|batch| &batch.entries));
             let withheld = entries.filter(|(index, _)| *index >= first && self.ordered.contains(index));
             withheld
-                .for_each(|(index, entry)| remains.add_entry(LeafIndex::new(index).unwrap(), entry.clone()));
+                .for_each(|(index, entry)| sources.add_entry(LeafIndex::new(index).unwrap(), entry.clone()));
         }
-        remains
+        sources
     }
 
     /// Plans the restore of a node that still has its `own` log, which is in memory.
@@ -125,7 +125,7 @@ impl World {
             history: &identity.history,
             is_synchronous: true,
             published: Some(&self.published(files)),
-            remains: self.receipts_from(backed_up),
+            sources: self.receipts_from(backed_up),
             lost: vec![identity.member.name.clone()],
         };
         let outcome = match restore(request, &StrictOperator { is_uncertain }) {

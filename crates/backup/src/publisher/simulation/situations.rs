@@ -12,9 +12,9 @@ use super::{
     store::{Client, Provider},
 };
 use crate::publisher::{
-    Progress,
+    PublishProgress,
     store::{Request, Store as _},
-    tip::Void,
+    tip::FenceRecord,
 };
 
 fn index(value: u64) -> LeafIndex {
@@ -166,7 +166,7 @@ fn a_late_write_without_a_condition_is_undone_before_the_next_pass() {
         world.nodes[0].progress().unanswered(name.into());
         world.cloud.state().now += Duration::from_secs(2);
         let mut network =
-            Client { cloud: world.cloud.clone(), node: 0, progress: Progress::new(String::new()) };
+            Client { cloud: world.cloud.clone(), node: 0, progress: PublishProgress::new(String::new()) };
         network.send_one(name, late).unwrap();
         assert_ne!(world.cloud.state().files, sound);
         world.rest(3, 2);
@@ -405,7 +405,7 @@ fn a_void_stops_a_snapshot_that_repeats_a_lost_entry_but_not_a_restored_log() {
         world.run(|_, is_upkeep| !is_upkeep);
         let mut state = world.cloud.state();
         state.late.clear();
-        if Void::all_in(&state.files["decisions/0"]).count() > 0 {
+        if FenceRecord::all_in(&state.files["decisions/0"]).count() > 0 {
             break;
         }
         assert!(trips < 40);

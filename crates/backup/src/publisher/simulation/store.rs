@@ -18,8 +18,8 @@ use rand::{
 };
 
 use crate::publisher::{
-    Progress,
-    place::{Fetched, PublishError},
+    PublishProgress,
+    destination::{Fetched, PublishError},
     store::{Request, Store},
     transport::StoreError,
 };
@@ -53,7 +53,7 @@ impl Provider {
     }
 }
 
-pub(super) struct State {
+pub(super) struct CloudState {
     pub(super) provider: Provider,
     pub(super) files: Files,
     /// Number of times that the files have changed.
@@ -83,7 +83,7 @@ pub(super) struct State {
 }
 
 #[derive(Clone)]
-pub(super) struct Cloud(Arc<(Mutex<State>, Condvar)>);
+pub(super) struct Cloud(Arc<(Mutex<CloudState>, Condvar)>);
 
 /// Returns the condition that a file has some content. As at S3, equal contents have equal tags.
 fn tag(content: Option<&Vec<u8>>) -> PutMode {
@@ -99,7 +99,7 @@ fn refused(name: &str, status: StatusCode) -> PublishError {
     )
 }
 
-impl State {
+impl CloudState {
     /// Returns the condition that a file is as it is.
     pub(super) fn version(&self, name: &str) -> PutMode {
         self.tags.get(name).cloned().unwrap_or(PutMode::Create)
@@ -180,7 +180,7 @@ impl State {
 
 impl Cloud {
     pub(super) fn new(provider: Provider, seed: u64) -> Self {
-        let state = State {
+        let state = CloudState {
             provider,
             files: Files::new(),
             changes: 0,
@@ -203,7 +203,7 @@ impl Cloud {
         Self(Arc::new((Mutex::new(state), Condvar::new())))
     }
 
-    pub(super) fn state(&self) -> MutexGuard<'_, State> {
+    pub(super) fn state(&self) -> MutexGuard<'_, CloudState> {
         self.0.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -247,12 +247,12 @@ impl Cloud {
         });
     }
 
-    fn pass_turn(&self, state: &mut State) {
+    fn pass_turn(&self, state: &mut CloudState) {
         state.turn = state.threads.iter().copied().choose(&mut state.rng).unwrap_or(0);
         self.0.1.notify_all();
     }
 
-    fn await_turn<'a>(&self, state: MutexGuard<'a, State>, thread: usize) -> MutexGuard<'a, State> {
+    fn await_turn<'a>(&self, state: MutexGuard<'a, CloudState>, thread: usize) -> MutexGuard<'a, CloudState> {
         self.0.1.wait_while(state, |state| state.turn != thread).unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -262,14 +262,14 @@ impl Cloud {
 pub(in crate::publisher) struct Client {
     pub(super) cloud: Cloud,
     pub(super) node: usize,
-    pub(super) progress: Progress,
+    pub(super) progress: PublishProgress,
 }
 
 impl Client {
     /// Sends one request through a network that may lose, delay or repeat it, or lose its response.
     fn exchange(
         &self,
-        state: &mut State,
+        state: &mut CloudState,
         name: &str,
         request: &Request,
     ) -> Result<Option<Fetched>, PublishError> {

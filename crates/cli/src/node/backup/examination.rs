@@ -2,7 +2,7 @@
 
 use std::{path::Path, sync::Arc};
 
-use jurat_backup::{BatchFile, Remains, checksums, read_withheld};
+use jurat_backup::{BatchFile, RestoreSources, checksums, read_withheld};
 use jurat_client::outgoing::Outgoing;
 use jurat_config::{Config, Restored, layout::BACKUP_LOG};
 use jurat_council::CouncilHistory;
@@ -151,7 +151,7 @@ fn check_log(
     if !tiles.exists() {
         return Ok(CopiedLog::default());
     }
-    remains::add_checkpoint(&mut Remains::default(), &tiles.join("checkpoint"), history)?;
+    remains::add_checkpoint(&mut RestoreSources::default(), &tiles.join("checkpoint"), history)?;
     let log = LogArguments::latest_of(tiles).open(None)?;
     for bundle in 0..log.bundles() {
         interruption.map_or(Ok(()), Interruption::check)?;

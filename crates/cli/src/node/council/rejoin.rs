@@ -127,7 +127,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 
     let lost = lost_members(arguments, &files, &history)?;
     check_stopped(arguments, &config, &history, output)?;
-    let remains = remains::open(&arguments.reach, &history, output)?;
+    let sources = remains::open(&arguments.reach, &history, output)?;
     let written = NodeDir::as_written(&arguments.dir)?;
     let request = RestoreRequest {
         dir: &arguments.dir,
@@ -137,7 +137,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         history: &history,
         is_synchronous,
         published: published.as_ref(),
-        remains,
+        sources,
         lost: lost.clone(),
     };
     let dialogue = Dialogue {

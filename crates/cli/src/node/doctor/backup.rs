@@ -12,7 +12,7 @@ use crate::{
     Failure,
     node::{
         backup::{self, Examined, KeyState},
-        council::{Rehearsal, rehearse},
+        council::{DryRun, rehearse},
     },
     shared::output::Output,
 };
@@ -88,7 +88,7 @@ pub(super) fn all(
 }
 
 /// Returns the finding about a solo log's restoration from the backup and its published copy.
-fn of_restore(rehearsal: Result<Option<Rehearsal>, Failure>) -> Option<Finding> {
+fn of_restore(rehearsal: Result<Option<DryRun>, Failure>) -> Option<Finding> {
     let unknown = |reason: &str| {
         let found = format!("the entries since this backup were not checked: {reason}");
         Finding::warning(
@@ -99,17 +99,17 @@ fn of_restore(rehearsal: Result<Option<Rehearsal>, Failure>) -> Option<Finding> 
     };
     Some(match rehearsal {
         Ok(None) => return None,
-        Ok(Some(Rehearsal::Whole(found))) => Finding::ok("restore", found),
-        Ok(Some(Rehearsal::Damaged(found))) => {
+        Ok(Some(DryRun::Whole(found))) => Finding::ok("restore", found),
+        Ok(Some(DryRun::Damaged(found))) => {
             Finding::wrong("restore", found, "check the node's copy with 'jurat log fsck'")
         }
         // An alarm that nobody can end would hide the next one.
-        Ok(Some(Rehearsal::LostEarlier(found))) => Urgency::Note.of("restore", found, PERMANENT).into(),
-        Ok(Some(Rehearsal::Incomplete(found))) => Finding::wrong("restore", found, BACK_UP),
-        Ok(Some(Rehearsal::Lossy(reason))) => {
+        Ok(Some(DryRun::LostEarlier(found))) => Urgency::Note.of("restore", found, PERMANENT).into(),
+        Ok(Some(DryRun::Incomplete(found))) => Finding::wrong("restore", found, BACK_UP),
+        Ok(Some(DryRun::Lossy(reason))) => {
             Finding::wrong("restore", format!("not every entry would return: {reason}"), BACK_UP)
         }
-        Ok(Some(Rehearsal::Unknown(reason))) => unknown(&reason),
+        Ok(Some(DryRun::Unknown(reason))) => unknown(&reason),
         Err(failure) => unknown(failure.message()),
     })
 }

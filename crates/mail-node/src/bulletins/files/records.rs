@@ -7,7 +7,7 @@ use std::{
     time::SystemTime,
 };
 
-use jurat_mail::{FileId, FileRecord, Shelf};
+use jurat_mail::{BlobStore, FileId, FileRecord};
 
 use super::{Files, intact_chunks, remove};
 use crate::bulletins::secret_files::read_start;
@@ -58,7 +58,7 @@ impl Files {
         (self.record_path(&id) == path).then_some((id, record))
     }
 
-    pub(super) fn store_record(&self, shelf: &Shelf, id: &FileId) -> io::Result<()> {
+    pub(super) fn store_record(&self, shelf: &BlobStore, id: &FileId) -> io::Result<()> {
         let Some(record) = shelf.record(id) else { return Ok(()) };
         let mut padded = jurat_codec::encode(&(id, record));
         padded.insert(0, u8::try_from(padded.len()).map_err(io::Error::other)?);

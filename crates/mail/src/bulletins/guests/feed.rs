@@ -31,7 +31,7 @@ pub(super) enum Peer {
 }
 
 #[derive(Debug, Clone, Copy)]
-enum Place {
+enum FeedSection {
     Notice(Slot),
     Letter,
     Item,
@@ -50,7 +50,7 @@ enum Audience {
 
 #[derive(Debug, Clone, Copy)]
 struct Entry {
-    place: Place,
+    place: FeedSection,
     audience: Audience,
     is_for_members: bool,
 }
@@ -89,7 +89,7 @@ impl Feed {
     }
 
     pub(super) fn is_item(&self, name: &Digest) -> bool {
-        self.entries.get(name).is_some_and(|entry| matches!(entry.place, Place::Item))
+        self.entries.get(name).is_some_and(|entry| matches!(entry.place, FeedSection::Item))
     }
 
     /// Returns true if a name has a number up to this one.
@@ -139,9 +139,9 @@ impl BulletinExchange {
     /// Returns a parcel if it is still here, and the peer may have it.
     pub(super) fn parcel_for(&self, peer: Peer, name: &Digest) -> Option<Parcel> {
         Some(match self.guests.feed.entries.get(name).filter(|entry| entry.is_for(peer))?.place {
-            Place::Notice(slot) => Parcel::Notice(self.guests.notices.get(&slot)?.clone()),
-            Place::Letter => Parcel::Letter(EntryBytes(self.mail.letter(name)?.into())),
-            Place::Item => Parcel::Item(EntryBytes(self.gates.item(name)?)),
+            FeedSection::Notice(slot) => Parcel::Notice(self.guests.notices.get(&slot)?.clone()),
+            FeedSection::Letter => Parcel::Letter(EntryBytes(self.mail.letter(name)?.into())),
+            FeedSection::Item => Parcel::Item(EntryBytes(self.gates.item(name)?)),
         })
     }
 
@@ -173,7 +173,7 @@ impl BulletinExchange {
                 Content::Claim(_) | Content::FormerPrice(_) | Content::Price(_) => Audience::Nobody,
             };
             let is_for_members = notice.author == guests.own || !guests.is_visitor();
-            (*name, Entry { place: Place::Notice(notice.slot()), audience, is_for_members })
+            (*name, Entry { place: FeedSection::Notice(notice.slot()), audience, is_for_members })
         })
     }
 
@@ -181,7 +181,7 @@ impl BulletinExchange {
         self.mail.envelopes().into_iter().map(|(id, author, recipient)| {
             // A member sends its own letters to all others over its links.
             let is_for_members = self.guests.is_visitor() || self.guests.is_guest(&author);
-            (id, Entry { place: Place::Letter, audience: Audience::One(recipient), is_for_members })
+            (id, Entry { place: FeedSection::Letter, audience: Audience::One(recipient), is_for_members })
         })
     }
 
@@ -192,7 +192,7 @@ impl BulletinExchange {
             (
                 id,
                 Entry {
-                    place: Place::Item,
+                    place: FeedSection::Item,
                     audience: Audience::WithLog,
                     is_for_members: claimed.contains(&id),
                 },

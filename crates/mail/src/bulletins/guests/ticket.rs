@@ -12,7 +12,7 @@ use rand::{RngExt as _, rngs::StdRng};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use zeroize::Zeroizing;
 
-use super::Visit;
+use super::MailPoll;
 use crate::{
     EntryBytes,
     files::{FileId, Offer},
@@ -25,9 +25,9 @@ const AHEAD: u32 = 120;
 
 /// A guest's request to a member.
 #[derive(Debug, Serialize, Deserialize)]
-pub enum Errand {
+pub enum GuestRequest {
     /// Exchange letters, posts and notices. The answer is a [`Reply`](super::Reply).
-    Mail(Visit),
+    Mail(MailPoll),
     /// Take chunks of a file. The answer is the number of its chunks at the member, or `None` if there is no room.
     Upload {
         /// The file, and how long to keep it.
@@ -165,9 +165,9 @@ mod pins {
         check_enum(
             "guest request",
             &[
-                Errand::Mail(codec::decode(&pinned("visit")[0]).unwrap()),
-                Errand::Upload { offer, from: 5, chunks: bytes("chunks") },
-                Errand::Download { id, from: 5, count: 6 },
+                GuestRequest::Mail(codec::decode(&pinned("visit")[0]).unwrap()),
+                GuestRequest::Upload { offer, from: 5, chunks: bytes("chunks") },
+                GuestRequest::Download { id, from: 5, count: 6 },
             ],
         );
     }

@@ -32,7 +32,7 @@ const FETCHING_MILLIS: u64 = 3_000;
 
 /// A request to a member.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Visit {
+pub struct MailPoll {
     number: u64,
     /// The member's run, and the last number of its feed that the visitor has seen.
     seen: (u64, u64),
@@ -60,7 +60,7 @@ pub struct Reply {
 /// A visit or a reply on the link between two members.
 #[derive(Debug, Serialize, Deserialize)]
 enum GuestFrame {
-    Visit(Visit),
+    Visit(MailPoll),
     Reply(Reply),
 }
 
@@ -140,7 +140,7 @@ impl Session {
 
 impl BulletinExchange {
     /// Returns the next visit, if there is something to hand over or collect, or if `polls` is set.
-    pub fn begin_visit(&self, session: &mut Session, polls: bool, now: Now) -> Option<Visit> {
+    pub fn begin_visit(&self, session: &mut Session, polls: bool, now: Now) -> Option<MailPoll> {
         let feed = &self.guests.feed;
         session.owed.retain(|name| feed.contains(name));
         session.wanted.retain(|name| self.lacks(name));
@@ -182,7 +182,7 @@ impl BulletinExchange {
             named: offered.clone(),
             given,
         });
-        Some(Visit { number: session.visits, seen: session.seen, wanted, offered, parcels, orders })
+        Some(MailPoll { number: session.visits, seen: session.seen, wanted, offered, parcels, orders })
     }
 
     /// Handles the reply to the last visit.
@@ -236,7 +236,7 @@ impl BulletinExchange {
         &mut self,
         guest: &VerifyingKey,
         federation: String,
-        visit: Visit,
+        visit: MailPoll,
         now: Now,
     ) -> Result<Reply, NotHosted> {
         let key = *guest.as_bytes();
@@ -271,7 +271,7 @@ impl BulletinExchange {
     }
 
     /// Takes a visitor's parcels. Only a guest with a card is a `reader`, and gets any.
-    fn reply(&mut self, from: &VerifyingKey, reader: Option<Peer>, visit: Visit, now: Now) -> Reply {
+    fn reply(&mut self, from: &VerifyingKey, reader: Option<Peer>, visit: MailPoll, now: Now) -> Reply {
         let feed = &self.guests.feed;
         // The feed of a guest has other entries once it follows the log.
         let run = feed.run ^ u64::from(matches!(reader, Some(Peer::Guest { has_log: true, .. })));
@@ -363,7 +363,7 @@ mod pins {
             &[Parcel::Notice(notice), Parcel::Letter(bytes("letter")), Parcel::Item(bytes("item"))],
         );
 
-        let visit = Visit {
+        let visit = MailPoll {
             number: 1,
             seen: (2, 3),
             wanted: vec![digest(4)],

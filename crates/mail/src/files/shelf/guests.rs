@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use jurat_crypto::{Digest, VerifyingKey};
 
-use super::{ACCOUNT_ROOM, Account, FileId, FileRecord, Offer, Origin, SENDING_ROOM, Shelf, offered};
+use super::{ACCOUNT_ROOM, Account, BlobStore, FileId, FileRecord, Offer, Origin, SENDING_ROOM, offered};
 
-impl Shelf {
+impl BlobStore {
     /// Admits a file that a guest wants to hand in. A federation can make any number of keys, so its guests share half
     /// of the room of all guests. Returns true if the record of a whole file has changed.
     pub fn host(&mut self, guest: &VerifyingKey, federation: &str, offer: &Offer, now: u32) -> bool {

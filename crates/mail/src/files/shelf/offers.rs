@@ -2,9 +2,9 @@
 
 use jurat_crypto::{Digest, VerifyingKey};
 
-use super::{ACCOUNT_ROOM, Account, FileId, FileRecord, Offer, Origin, Shelf, offered};
+use super::{ACCOUNT_ROOM, Account, BlobStore, FileId, FileRecord, Offer, Origin, offered};
 
-impl Shelf {
+impl BlobStore {
     /// Returns the files to fetch, each with its next chunk. The one nearest to its end comes first.
     #[must_use]
     pub fn missing(&self) -> Vec<(FileId, u32)> {

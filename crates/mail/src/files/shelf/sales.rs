@@ -3,7 +3,7 @@
 use jurat_bulletin::{Effort, EffortRule, Load, price};
 use jurat_crypto::Digest;
 
-use super::{ACCOUNT_ROOM, Account, FileId, FileRecord, IDLE_LIFE, Origin, Shelf};
+use super::{ACCOUNT_ROOM, Account, BlobStore, FileId, FileRecord, IDLE_LIFE, Origin};
 use crate::files::{NotPaid, Payment};
 
 /// The node for which a source hands a file in.
@@ -15,7 +15,7 @@ pub enum Addressee {
     Guest(Option<Digest>),
 }
 
-impl Shelf {
+impl BlobStore {
     /// Returns true if an upload needs no payment. A file for a guest needs one even if another member has offered it,
     /// since that member may have asked to keep it for a minute only.
     #[must_use]

@@ -14,7 +14,7 @@ use serde_json::Value;
 use super::{Span, list, words::Words, wrong};
 use crate::http::LogView;
 use jurat_config::Withheld;
-use jurat_content::Filter;
+use jurat_content::EntryFilter;
 
 /// Maximum number of keys, and of statement ids, in a query. This many fit into the request line that nginx accepts.
 const MAX_LISTED: usize = 100;
@@ -59,7 +59,7 @@ impl Kind {
 #[derive(Debug, Default)]
 pub(super) struct Selection {
     /// An entry has to pass one filter of each list. The narrowest list comes first.
-    groups: Vec<Vec<Filter>>,
+    groups: Vec<Vec<EntryFilter>>,
     /// The kind of statement, if tags don't tell it.
     kind: Option<Kind>,
     /// Whether only the placeholders of withheld and erased entries match.
@@ -74,8 +74,9 @@ pub(super) struct Selection {
 impl Selection {
     pub(super) fn of(span: &Span) -> Result<Self, Problem> {
         let digests = |field, text| list::<Digest>(field, text, MAX_LISTED).map(Vec::into_iter);
-        let ids = digests("statement", span.statement.as_deref())?.map(Filter::Statement);
-        let keys = digests("key", span.key.as_deref())?.map(|key| Filter::Key(KeyBytes(*key.as_bytes())));
+        let ids = digests("statement", span.statement.as_deref())?.map(EntryFilter::Statement);
+        let keys =
+            digests("key", span.key.as_deref())?.map(|key| EntryFilter::Key(KeyBytes(*key.as_bytes())));
         let words = Words::parse(span.words.as_deref().unwrap_or_default());
         let against = span.against.as_deref().map(FederationId::new).transpose();
         let against = against.map_err(|_| wrong("against", "against is an id such as fed:paper".into()))?;
@@ -87,9 +88,9 @@ impl Selection {
 
         let mut groups = vec![ids.collect(), keys.collect()];
         match kind {
-            Some(Kind::Governance) => groups.push(vec![Filter::Governance]),
+            Some(Kind::Governance) => groups.push(vec![EntryFilter::Governance]),
             None | Some(Kind::Redacted) if words.is_empty() => {}
-            _ => groups.push(vec![Filter::Statements]),
+            _ => groups.push(vec![EntryFilter::Statements]),
         }
         groups.retain(|filters| !filters.is_empty());
 
@@ -142,7 +143,7 @@ impl Selection {
         index: LeafIndex,
         entry: &[u8],
     ) -> Result<bool, LogError> {
-        if !self.groups.iter().all(|filters| Filter::any_includes(filters, entry)) {
+        if !self.groups.iter().all(|filters| EntryFilter::any_includes(filters, entry)) {
             return Ok(false);
         }
         // The operator may have released the entry since the candidates were listed.

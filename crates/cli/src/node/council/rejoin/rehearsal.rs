@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-pub(crate) use jurat_backup::Rehearsal;
+pub(crate) use jurat_backup::DryRun;
 use jurat_backup::{Backup, Published};
 use jurat_config::layout::BACKUP_LOG;
 
@@ -17,11 +17,7 @@ use crate::{
 };
 
 /// Rehearses the restoration from a backup. Returns `None` unless it is that of a solo log with a published copy.
-pub(crate) fn rehearse(
-    dir: &Path,
-    examined: &Examined,
-    output: Output,
-) -> Result<Option<Rehearsal>, Failure> {
+pub(crate) fn rehearse(dir: &Path, examined: &Examined, output: Output) -> Result<Option<DryRun>, Failure> {
     let config = NodeDir::as_written(dir)?.config;
     let Some(copy) = Published::of(&config).filter(|_| config.follow.is_none()) else { return Ok(None) };
     let kept = kept_history(&config)?;

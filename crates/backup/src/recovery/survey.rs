@@ -37,7 +37,7 @@ pub(crate) fn certified_checkpoint(note: &Note, history: &CouncilHistory) -> Opt
 
 /// The reason why a batch is not taken.
 #[derive(Debug, thiserror::Error)]
-enum Flaw {
+enum BatchFlaw {
     #[error("it does not continue the batch before it")]
     Gap,
     #[error("the log's key has not signed its decision")]
@@ -187,7 +187,7 @@ impl<'a> Survey<'a> {
             Err(flaw) => flaw,
         };
         // `finish` reports a missing entry, and a source may have batches beyond the checkpoint.
-        if !matches!(flaw, Flaw::Unreadable) && self.verified.refusals.len() < MAX_REFUSALS {
+        if !matches!(flaw, BatchFlaw::Unreadable) && self.verified.refusals.len() < MAX_REFUSALS {
             self.verified.refusals.push(format!("batch {} of a copy is refused: {flaw}", batch.sequence));
         }
         None
@@ -207,21 +207,21 @@ impl<'a> Survey<'a> {
     }
 
     /// Checks the batch that follows `before`, and returns the log's end after it.
-    fn check(&mut self, batch: &StoredBatch, before: LogEnd) -> Result<LogEnd, Flaw> {
+    fn check(&mut self, batch: &StoredBatch, before: LogEnd) -> Result<LogEnd, BatchFlaw> {
         if batch.sequence != before.sequence + 1 || batch.first != before.size {
-            return Err(Flaw::Gap);
+            return Err(BatchFlaw::Gap);
         }
         if batch.end > self.copy.checkpoint().size().value() {
-            return Err(Flaw::Unreadable);
+            return Err(BatchFlaw::Unreadable);
         }
         let mut submitted = BTreeSet::new();
         for index in batch.first..batch.end {
-            submitted.extend(request_of(self.entry(index).ok_or(Flaw::Unreadable)?));
+            submitted.extend(request_of(self.entry(index).ok_or(BatchFlaw::Unreadable)?));
         }
         if let Some(note) = &batch.checkpoint
             && !self.is_checkpoint_of(batch, note)
         {
-            return Err(Flaw::Checkpoint);
+            return Err(BatchFlaw::Checkpoint);
         }
         let after = |time| LogEnd { size: batch.end, sequence: batch.sequence, time };
         // A log that was once restored from tiles has such batches.
@@ -229,16 +229,16 @@ impl<'a> Survey<'a> {
             return Ok(after(batch.time.max(before.time)));
         }
 
-        let decided = self.decision_of(batch).ok_or(Flaw::Unsigned)?;
+        let decided = self.decision_of(batch).ok_or(BatchFlaw::Unsigned)?;
         // A log that has forked has signed two decisions for one sequence.
         if !submitted.is_subset(&decided.requests.iter().map(|request| request.0).collect()) {
-            return Err(Flaw::OtherEntries);
+            return Err(BatchFlaw::OtherEntries);
         }
         let time =
             if decided.is_null() { before.time } else { decided.time.0.max(before.time.saturating_add(1)) };
         let stated = if batch.first == batch.end { 0 } else { time };
         if batch.time != stated {
-            return Err(Flaw::Time);
+            return Err(BatchFlaw::Time);
         }
         Ok(after(time))
     }

@@ -1,4 +1,4 @@
-//! What the council knows about a node, as far as it decides whether messages can arrive.
+//! A node's role as a member or a guest, and the checks of whether it may send.
 
 use std::sync::Arc;
 
@@ -15,14 +15,14 @@ const MAX_OFFSET: u64 = 120_000;
 
 /// A node's place in the network.
 #[derive(Clone)]
-pub enum Standing {
+pub enum NodeRole {
     /// A member of the council, with its running engine.
     Member(Arc<Handle>),
     /// A guest, which visits the members.
     Guest(Arc<Guest>),
 }
 
-impl Standing {
+impl NodeRole {
     pub(super) fn member(&self) -> Option<&Handle> {
         if let Self::Member(member) = self { Some(member) } else { None }
     }

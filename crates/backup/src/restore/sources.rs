@@ -1,4 +1,4 @@
-//! The remains of a log outside its node: receipts, checkpoints, mirrors, backups and its published copy.
+//! The sources of a restore: receipts, checkpoints, mirrors, backups and its published copy.
 
 use std::{cell::Cell, collections::BTreeMap, path::Path, rc::Rc};
 
@@ -8,7 +8,7 @@ use jurat_crypto::Digest;
 use jurat_log::{Checkpoint, LeafIndex, MAX_NOTE_BYTES, Note, TreeSize, leaf_hash};
 
 use super::{
-    Files, Published, ReadFailure, Warn,
+    LogFiles, Published, ReadFailure, Warn,
     files::{Folder, Pool, latest},
     hashes::{Leaves, SpareTree},
     lost_checkpoint::{self, Replacement},
@@ -17,13 +17,13 @@ use super::{
 use crate::{
     batches::{BatchFile, survivors::LastCheckpoint},
     comparison::{Branch, Relation, compare},
-    salvage::{Salvage, certified_checkpoint},
+    recovery::{OfflineRecovery, certified_checkpoint},
 };
 use jurat_config::{Config, Restored, Withheld};
 
 /// Checkpoints that the council has certified, and the copies of the log that some of them came with.
 #[derive(Default)]
-pub struct Remains {
+pub struct RestoreSources {
     /// The checkpoints that the restored log must contain.
     pub checkpoints: Vec<Checkpoint>,
     pub(super) notes: Vec<Note>,
@@ -31,7 +31,7 @@ pub struct Remains {
     /// The batches of those copies that are backups, each with its checkpoint.
     pub(super) batches: Vec<(Checkpoint, BatchFile)>,
     /// The other copies, which may have published batches and a list of redactions.
-    pub(super) sources: Vec<Rc<dyn Files>>,
+    pub(super) other_copies: Vec<Rc<dyn LogFiles>>,
     /// The entries in the receipts, by leaf hash.
     pub(super) entries: BTreeMap<Digest, Vec<u8>>,
     /// The leaf hashes of those entries.
@@ -74,13 +74,13 @@ struct OwnTiles {
     is_abandoned: Rc<Cell<bool>>,
 }
 
-impl Files for OwnTiles {
+impl LogFiles for OwnTiles {
     fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, ReadFailure> {
         if self.is_abandoned.get() { Ok(None) } else { self.folder.get(path, limit) }
     }
 }
 
-impl Remains {
+impl RestoreSources {
     /// Adds a checkpoint, which the council must have certified.
     pub fn add_note(&mut self, note: Note, history: &CouncilHistory) -> Result<Checkpoint, ReadFailure> {
         let checkpoint = verify(&note, history)?;
@@ -120,7 +120,7 @@ impl Remains {
     /// Adds a log that shows the checkpoint in a note. It is a backup if its file of `batches` exists.
     pub fn add_log(
         &mut self,
-        files: Rc<dyn Files>,
+        files: Rc<dyn LogFiles>,
         note: Note,
         batches: BatchFile,
         history: &CouncilHistory,
@@ -155,7 +155,7 @@ impl Remains {
             let is_abandoned = self.abandons_own_log.clone();
             self.pool.0.push(Rc::new(OwnTiles { folder: Folder::at(&current)?, is_abandoned }));
         }
-        for tiles in Salvage::logs_aside(config) {
+        for tiles in OfflineRecovery::logs_aside(config) {
             self.pool.0.push(Rc::new(Folder::at(&tiles)?));
         }
         Ok(())
@@ -241,7 +241,7 @@ impl Remains {
 
     /// Adds only the checkpoints in a node's data. An ordinary rejoin may have set its log aside before a disaster was known.
     pub fn add_own_checkpoints(&mut self, config: &Config, history: &CouncilHistory, warn: Warn<'_>) {
-        for tiles in Salvage::logs_aside(config).into_iter().chain([config.data.join("log")]) {
+        for tiles in OfflineRecovery::logs_aside(config).into_iter().chain([config.data.join("log")]) {
             self.add_own_checkpoint(&tiles, history, warn);
         }
     }
@@ -258,7 +258,7 @@ impl Remains {
 
     /// Adds only the decisions of the node's published copy, for a node that still has its tiles.
     pub(super) fn add_decisions_of(&mut self, copy: Rc<Published>) {
-        self.sources.push(copy);
+        self.other_copies.push(copy);
     }
 
     /// Adds the node's published copy, and returns its log if it has one.
@@ -277,7 +277,7 @@ impl Remains {
         }
 
         self.pool.0.push(copy.clone());
-        self.sources.push(copy.clone());
+        self.other_copies.push(copy.clone());
         let spare = self.spare_tree(&end);
         let log = OpenedCopy::new(copy.clone(), spare.clone())
             .or_else(|failure| OpenedCopy::pooled(&self.pool, spare).next().ok_or(failure))?;
@@ -328,7 +328,7 @@ impl Remains {
 
     /// Adds a copy's decisions. They are stored after their tiles and before the checkpoint, so a solo node that died
     /// while it published may have left more entries than `shown`.
-    fn add_source(&mut self, files: Rc<dyn Files>, shown: &Checkpoint, history: &CouncilHistory) {
+    fn add_source(&mut self, files: Rc<dyn LogFiles>, shown: &Checkpoint, history: &CouncilHistory) {
         if history.council().size() == 1
             && let Some((note, later)) = if_later(&last_decided(&*files, Some(shown)), shown, history)
             && let Ok(log) = OpenedCopy::new(files.clone(), self.spare_tree(&later))
@@ -337,7 +337,7 @@ impl Remains {
             self.notes.push(note);
             self.copies.push(log);
         }
-        self.sources.push(files);
+        self.other_copies.push(files);
     }
 
     /// Returns true if one source has a checkpoint that the log of another rules out.
@@ -358,13 +358,13 @@ fn verify(note: &Note, history: &CouncilHistory) -> Result<Checkpoint, ReadFailu
 }
 
 /// Returns the checkpoint that some files show, which the council must have certified.
-fn certified_note(files: &dyn Files, history: &CouncilHistory) -> Result<Note, ReadFailure> {
+fn certified_note(files: &dyn LogFiles, history: &CouncilHistory) -> Result<Note, ReadFailure> {
     let note = latest(files)?;
     verify(&note, history).map(|_| note)
 }
 
 /// Searches a copy's decisions for their last checkpoint.
-fn last_decided(files: &dyn Files, from: Option<&Checkpoint>) -> LastCheckpoint {
+fn last_decided(files: &dyn LogFiles, from: Option<&Checkpoint>) -> LastCheckpoint {
     LastCheckpoint::in_copy(from, |path, limit| files.get(path, limit).ok()?)
 }
 

@@ -14,7 +14,7 @@ use jurat_pbft::{Epoch, Now};
 use jurat_trust::{FederationId, KeyStanding, Registry, Status};
 
 use super::{
-    ExchangeThread, Standing,
+    ExchangeThread, NodeRole,
     thefts::{LoggedThefts, reports_theft},
 };
 
@@ -23,7 +23,7 @@ const LOOK_MILLIS: u64 = 500;
 
 /// The company as the exchange last heard of it.
 #[derive(Default)]
-pub(super) struct Company {
+pub(super) struct MailPeers {
     /// A member's links.
     links: Option<Arc<Known>>,
     epoch: Option<Epoch>,
@@ -36,7 +36,7 @@ pub(super) struct Company {
     logged_thefts: LoggedThefts,
 }
 
-impl Company {
+impl MailPeers {
     pub(super) const fn stolen(&self) -> &BTreeSet<[u8; 32]> {
         &self.stolen
     }
@@ -48,7 +48,7 @@ impl Company {
     /// Tells the exchange of a change of the council.
     pub(super) fn update_council(
         &mut self,
-        standing: &Standing,
+        standing: &NodeRole,
         name: &str,
         exchange: &mut BulletinExchange,
         now: Now,
@@ -61,7 +61,7 @@ impl Company {
         }
 
         match standing {
-            Standing::Member(member) => {
+            NodeRole::Member(member) => {
                 let all = member.peers.all();
                 if self.links.replace(all.clone()).is_none_or(|known| !Arc::ptr_eq(&known, &all)) {
                     let others =
@@ -69,7 +69,7 @@ impl Company {
                     exchange.set_council(all.own_id(), &others.collect(), now);
                 }
             }
-            Standing::Guest(guest) => {
+            NodeRole::Guest(guest) => {
                 if is_new_epoch {
                     let members =
                         history.members_of(history.epoch()).map(|seat| (seat.id, *seat.member.link.key()));
@@ -82,7 +82,7 @@ impl Company {
     /// Brings the guests and the thefts up to date. Only an `exact` update waits for the registry, or comes before its time.
     pub(super) fn update_guests(
         &mut self,
-        standing: &Standing,
+        standing: &NodeRole,
         exact: bool,
         exchange: &mut BulletinExchange,
         now: Now,
@@ -151,24 +151,24 @@ impl ExchangeThread {
     /// Returns true if a key is reported stolen, or was a member's or a guest's and is neither any more.
     pub(super) fn has_left(&self, key: &VerifyingKey) -> bool {
         self.is_stolen(key)
-            || self.company.dismissed.contains(key.as_bytes())
-            || self.standing.has_left(key) && !self.company.has_guest(key)
+            || self.peers.dismissed.contains(key.as_bytes())
+            || self.standing.has_left(key) && !self.peers.has_guest(key)
     }
 
     pub(super) fn is_stolen(&self, key: &VerifyingKey) -> bool {
-        self.company.stolen.contains(key.as_bytes())
+        self.peers.stolen.contains(key.as_bytes())
     }
 
     pub(super) fn name_of_member(&self, key: &VerifyingKey) -> String {
         let seated = || Some(self.standing.history().seat_with_link(key)?.member.name.to_string());
         let own = || (*key == self.own).then(|| self.name.clone());
-        let name = self.company.guests.get(key).cloned().or_else(own).or_else(seated);
+        let name = self.peers.guests.get(key).cloned().or_else(own).or_else(seated);
         name.unwrap_or_else(|| HEXLOWER.encode(key.as_bytes()))
     }
 
     /// Returns the name of a key's rightful owner, if the key is reported stolen.
     pub(super) fn stolen_key_of(&self, key: &VerifyingKey) -> Option<String> {
-        let guest = self.company.stolen_guests.get(key.as_bytes());
+        let guest = self.peers.stolen_guests.get(key.as_bytes());
         self.is_stolen(key).then(|| guest.cloned().unwrap_or_else(|| self.name_of_member(key)))
     }
 }

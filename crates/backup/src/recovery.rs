@@ -1,4 +1,4 @@
-//! Work on the data directory of a stopped node whose data is lost, old or damaged.
+//! Offline recovery: changes to the data directory of a stopped node whose data is lost, old or damaged.
 //!
 //! Nothing is deleted: unusable files move to `lost-N`. A marker keeps the node from starting until the work is done,
 //! since a directory that is half restored looks like a sound one with a shorter log.
@@ -56,14 +56,14 @@ pub enum KeptData {
 
 /// A locked data directory that is being recovered.
 #[derive(Debug)]
-pub struct Salvage {
+pub struct OfflineRecovery {
     dir: DataDir,
     network: NetworkId,
     /// The place for unusable files. It is created when it is needed.
     aside: PathBuf,
 }
 
-impl Salvage {
+impl OfflineRecovery {
     /// Returns true if a node would start with its log and its journal. Fails for a reason that new data won't cure.
     pub fn is_sound(config: &Config, files: &NodeFiles) -> Result<bool, DataError> {
         let index = LogStore::check_index(&config.data).map_err(DataError::from);

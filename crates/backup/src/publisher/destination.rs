@@ -1,4 +1,4 @@
-//! The place where a log is published: a directory or an S3-compatible store.
+//! The destination of a published log: a directory or an S3-compatible store.
 
 use std::{
     fmt,
@@ -18,8 +18,8 @@ use super::{
     bucket::Bucket,
     directory::Directory,
     keys::{Keys, KeysError},
-    progress::Progress,
-    s3::Folder,
+    progress::PublishProgress,
+    s3::BucketFolder,
     transport::{Endpoint, StoreError},
 };
 use jurat_config::{Config, ConfigError};
@@ -199,7 +199,7 @@ impl PublishError {
 
 /// An error in the configuration of publishing.
 #[derive(Debug, thiserror::Error)]
-pub enum PlaceError {
+pub enum DestinationError {
     /// The directory would be served to everybody, with the node's secrets in it.
     #[error(
         "publish.to must be a directory of its own: {0:?} holds the node's key or data, or is inside its data"
@@ -219,8 +219,8 @@ pub enum PlaceError {
     Keys(#[from] KeysError),
 }
 
-impl From<PlaceError> for ConfigError {
-    fn from(error: PlaceError) -> Self {
+impl From<DestinationError> for ConfigError {
+    fn from(error: DestinationError) -> Self {
         Self::Outgoing(error.to_string())
     }
 }
@@ -242,33 +242,33 @@ fn real_path(path: &Path) -> PathBuf {
 /// The place where a node publishes its log. Each thread that writes there has a clone.
 #[derive(Clone)]
 #[expect(clippy::large_enum_variant, reason = "a node has two")]
-pub enum Place {
+pub enum Destination {
     /// A directory on this machine.
     Directory(Directory),
     /// A folder in an S3-compatible bucket, with the state of its writer.
-    Bucket(Folder, Bucket),
+    Bucket(BucketFolder, Bucket),
 }
 
-impl Place {
+impl Destination {
     /// Reads the configured place, and checks that the keys can be read if they are needed.
-    pub fn of(config: &Config, outgoing: &Outgoing) -> Result<Option<Self>, PlaceError> {
+    pub fn of(config: &Config, outgoing: &Outgoing) -> Result<Option<Self>, DestinationError> {
         let Some(publish) = &config.publish else { return Ok(None) };
         let url = publish.to.to_str().filter(|to| to.contains("://"));
         let Some(url) = url else {
             let [to, key, data] = [&publish.to, &config.key, &config.data].map(|path| real_path(path));
             if key.starts_with(&to) || data.starts_with(&to) || to.starts_with(&data) {
-                return Err(PlaceError::NotItsOwn(publish.to.clone()));
+                return Err(DestinationError::NotItsOwn(publish.to.clone()));
             }
             return Ok(Some(Self::Directory(Directory::at(publish.to.clone()))));
         };
-        let url = read_url(url).ok_or(PlaceError::Url)?;
+        let url = read_url(url).ok_or(DestinationError::Url)?;
         if !publish.region.bytes().all(|byte| byte.is_ascii_graphic()) {
-            return Err(PlaceError::Region);
+            return Err(DestinationError::Region);
         }
         Keys::read(publish.keys.as_deref())?;
         let patience = config.mirror.timeout();
         let endpoint = Endpoint { outgoing: outgoing.clone(), url, patience, is_synchronous: false };
-        Ok(Some(Self::Bucket(Folder::new(publish.clone(), endpoint), Bucket::default())))
+        Ok(Some(Self::Bucket(BucketFolder::new(publish.clone(), endpoint), Bucket::default())))
     }
 
     /// Declares that receipts wait for this place.
@@ -283,7 +283,7 @@ impl Place {
     pub(super) fn fetch(
         &mut self,
         names: &[String],
-        progress: &Progress,
+        progress: &PublishProgress,
         tasks: &Handle,
         stop: &watch::Receiver<bool>,
     ) -> Result<Vec<Fetched>, PublishError> {
@@ -297,7 +297,7 @@ impl Place {
     pub(super) fn read(
         &mut self,
         name: &str,
-        progress: &Progress,
+        progress: &PublishProgress,
         tasks: &Handle,
         stop: &watch::Receiver<bool>,
     ) -> Result<Option<Vec<u8>>, PublishError> {
@@ -308,7 +308,7 @@ impl Place {
     pub(super) fn open(
         &mut self,
         must_exist: bool,
-        progress: &Progress,
+        progress: &PublishProgress,
         tasks: &Handle,
         stop: &watch::Receiver<bool>,
     ) -> Result<Box<dyn Writer>, PublishError> {
@@ -323,7 +323,7 @@ impl Place {
     }
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for Destination {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Directory(directory) => directory.path.display().fmt(f),

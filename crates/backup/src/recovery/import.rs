@@ -14,7 +14,7 @@ use jurat_pbft::Sequence;
 use jurat_store::{Batch, LogEntry, LogStore};
 use jurat_trust::{OrderedTime, Registry};
 
-use super::{Salvage, VerifiedBatches, open_log};
+use super::{OfflineRecovery, VerifiedBatches, open_log};
 use jurat_config::{DataError, fold};
 use jurat_content::StoredBatch;
 
@@ -89,7 +89,7 @@ struct Import<'h> {
     sequence: u64,
 }
 
-impl Salvage {
+impl OfflineRecovery {
     /// Appends the entries that a copy has beyond this log. `notes` are certified checkpoints, among them the copy's.
     pub fn import(
         &self,
