@@ -110,6 +110,19 @@ test("both packages write the records of the manual, and the command reads them"
   assert.equal(log.run(`${verify} --offline`, 1).outcome, "invalid");
 });
 
+test("both packages give an event the same record, however its numbers and names are written", async () => {
+  const edges = "1.0 -0.0 250.50 1e-4 1e-5 1e-6 9.9e-7 1e15 1e16 9.9e20 1e21 -1e100 5e-324 1.7976931348623157e308";
+  const doubles = range(300).map((seed) => Buffer.from(sha256(`${seed}`), "hex").readDoubleBE());
+  const nearOne = doubles.map((one, at) => one.toExponential(at % 17).replace(/e.*/, `e${(at % 32) - 9}`));
+  const numbers = [...edges.split(" "), ...nearOne, ...doubles.map((one) => one.toExponential())];
+  const names = { "\uffff": 1, "😀": 2, "\x7f\n/": 3, 10: 4, 9: 5 };
+  const recordBy = async (language, read) => {
+    const items = [{ id: "spellings", event: { names, numbers: numbers.map(read) } }];
+    return (await clients[language].attest({ items, key: keyFile, node: url, anchor, options: {} })).kept[0].record;
+  };
+  assert.equal(await recordBy("python", (text) => JSON.rawJSON(text)), await recordBy("js", Number));
+});
+
 for (const [language, client] of Object.entries(clients)) {
   const other = clients[language === "js" ? "python" : "js"];
   const attestAll = (items, node = url, options = {}) => client.attest({ items, key: keyFile, node, anchor, options });

@@ -210,6 +210,11 @@ class Defaults(unittest.TestCase):
         self.assertRaisesRegex(TypeError, "not a single file", self.many, "report.pdf")
         self.assertRaisesRegex(jurat.NotAllLogged, "not dict", self.many, [{"user": "ana"}])
 
+    def test_an_event_keeps_its_record_when_it_is_read_back_as_json(self):
+        given, read_back = {9: (1.0,), 10: None}, {"9": [1], "10": None}
+        self.assertEqual(*(self.sign(jurat.AuditEvent("read back", each)).record for each in (given, read_back)))
+        self.assertRaisesRegex(ValueError, "two members", jurat.AuditEvent, 1, {1: "one", "1": "other"})
+
     def test_a_file_that_becomes_private_during_a_call_for_many_stays_private(self):
         early, late = (self.log.write(name, name.encode()) for name in ("early", "late"))
 

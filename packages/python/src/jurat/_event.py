@@ -2,6 +2,7 @@
 
 import hmac
 import json
+from decimal import Decimal
 
 from ._key import Key
 from ._statement import signed_message
@@ -9,7 +10,7 @@ from ._text import to_base64
 
 # No log takes this payload type, so the signature under it is never published.
 SALT_TYPE = "application/vnd.jurat.event-salt"
-JSON = json.JSONEncoder(separators=(",", ":"), sort_keys=True, allow_nan=False)
+JSON = json.JSONEncoder(allow_nan=False)
 
 
 class AuditEvent:
@@ -29,11 +30,38 @@ class AuditEvent:
         if isinstance(content, bytes | bytearray | memoryview):
             written = f'"bytes":"{to_base64(bytes(content))}"'
         else:
-            written = f'"event":{JSON.encode(content)}'
+            # An event that is read back from a database has strings for names, and must get the same record.
+            written = f'"event":{_canonical(json.loads(JSON.encode(content), object_pairs_hook=_sorted_members))}'
         self._members = f'"id":{JSON.encode(str(id))},{written}'.encode()
 
     def __repr__(self) -> str:
         return f"<AuditEvent {self.id!r}>"
+
+
+def _sorted_members(pairs: list[tuple[str, object]]) -> dict[str, object]:
+    members = dict(sorted(pairs, key=lambda pair: pair[0].encode("utf-16-be", "surrogatepass")))
+    if len(members) < len(pairs):
+        raise ValueError("an event has two members whose names are the same in JSON")
+    return members
+
+
+def _canonical(value: object) -> str:
+    """Writes what JavaScript would (RFC 8785), so that a retry from there logs nothing twice."""
+    if isinstance(value, dict):
+        members = (f"{JSON.encode(name)}:{_canonical(each)}" for name, each in value.items())
+        return f"{{{','.join(members)}}}"
+    if isinstance(value, list):
+        return f"[{','.join(map(_canonical, value))}]"
+    return _canonical_number(value) if isinstance(value, float) else JSON.encode(value)
+
+
+def _canonical_number(number: float) -> str:
+    if number == 0:
+        return "0"
+    if 1e-6 <= abs(number) < 1e21:
+        return format(Decimal(repr(number)), "f").removesuffix(".0")
+    digits, _, exponent = repr(number).partition("e")
+    return f"{digits}e{int(exponent):+}"
 
 
 def salt_secret_of(key: Key) -> bytes:
