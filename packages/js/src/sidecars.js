@@ -25,6 +25,14 @@ const HEAD_BYTES = 256 << 10;
 export class Folders {
   /** The suffixes of receipts and manifests after each name. @type {Map<string, { version: string, listing: Map<string, string[]> | null }>} */
   listings = new Map();
+  /** @type {Set<string>} */
+  #private = new Set();
+
+  /** A private folder's manifest refuses each of its files, and is parsed only for the first. @param {string} manifest */
+  async mayBePrivate(manifest) {
+    if (!this.#private.has(manifest) && (await mayBePrivate(manifest))) this.#private.add(manifest);
+    return this.#private.has(manifest);
+  }
 
   /** Returns what follows a file's name in those of its neighbours that may be its receipts and manifests. @param {string} path */
   async suffixesBeside(path) {
@@ -121,7 +129,7 @@ export async function refusePrivate(path, folders) {
   for (const owner of new Set([path, ...above])) {
     for (const suffix of await folders.suffixesBeside(owner)) {
       const place = owner + suffix;
-      if (!MANIFEST_SUFFIX.test(suffix) || !(await mayBePrivate(place))) continue;
+      if (!MANIFEST_SUFFIX.test(suffix) || !(await folders.mayBePrivate(place))) continue;
       const advice = "give the option private, or public to publish it";
       throw new Failure("manifest", `the file may be private, as ${place} shows, so nothing was sent; ${advice}`);
     }

@@ -2,6 +2,8 @@
 
 import assert from "node:assert/strict";
 import { createReadStream, mkdirSync, openAsBlob, symlinkSync } from "node:fs";
+import promises from "node:fs/promises";
+import { syncBuiltinESMExports } from "node:module";
 import { buffer } from "node:stream/consumers";
 import { after, before, describe, mock, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
@@ -248,6 +250,21 @@ describe("a writer's defaults", { skip }, () => {
     assert.doesNotMatch(inspect(event), /1970/);
     await assert.rejects(attestMany("report.pdf", desk, log.url, log.anchor, assert.fail), /not a single file/);
     await assert.rejects(attestMany([event], desk, log.url, log.anchor, { private: true }), /keep is a function/);
+  });
+
+  test("a private folder's manifest is read once for all its files", async (context) => {
+    mkdirSync(log.path("vault"));
+    const names = ["one", "two", "three"].map((name) => `vault/${name}`);
+    for (const name of names) log.write(name, name);
+    log.run(`attest --manifest --private vault --key desk.key --node ${log.url}`);
+    const reads = context.mock.method(promises, "readFile").mock;
+    syncBuiltinESMExports();
+    const paths = names.map((name) => log.path(name));
+    const error = await attestFiles(paths, desk, log.url, log.anchor, assert.fail).catch((thrown) => thrown);
+    reads.restore();
+    syncBuiltinESMExports();
+    const ofManifest = reads.calls.filter(({ arguments: [path] }) => String(path).endsWith("vault.jurat.json"));
+    assert.deepEqual([error.check, error.unlogged.length, ofManifest.length], ["manifest", 3, 1]);
   });
 
   test("a file that becomes private during a call for many stays private", async () => {

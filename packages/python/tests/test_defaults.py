@@ -7,8 +7,10 @@ import pickle
 import time
 import unittest
 import warnings
+from unittest import mock
 
 import jurat
+from jurat._manifest import parse_manifest
 from jurat._photo import subjects_in
 from jurat._receipt import read_receipt
 from jurat._statement import parse_attestation
@@ -214,6 +216,14 @@ class Defaults(unittest.TestCase):
         given, read_back = {9: (1.0,), 10: None}, {"9": [1], "10": None}
         self.assertEqual(*(self.sign(jurat.AuditEvent("read back", each)).record for each in (given, read_back)))
         self.assertRaisesRegex(ValueError, "two members", jurat.AuditEvent, 1, {1: "one", "1": "other"})
+
+    def test_a_private_folders_manifest_is_parsed_once_for_all_its_files(self):
+        (self.log.folder / "vault").mkdir()
+        paths = [self.log.write(f"vault/{name}", name.encode()) for name in ("one", "two", "three")]
+        self.log.run(f"attest --manifest --private vault --key desk.key --node {self.log.url}")
+        with mock.patch("jurat._sidecars.parse_manifest", wraps=parse_manifest) as parse:
+            failure = self.refusal("manifest", self.many, paths)
+        self.assertEqual((len(failure.unlogged), parse.call_count), (3, 1))
 
     def test_a_file_that_becomes_private_during_a_call_for_many_stays_private(self):
         early, late = (self.log.write(name, name.encode()) for name in ("early", "late"))

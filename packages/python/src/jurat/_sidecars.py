@@ -40,6 +40,13 @@ class Folders:
 
     def __init__(self) -> None:
         self._listings: dict[str, tuple[tuple[int, ...], list[str]]] = {}
+        self._private: set[str] = set()
+
+    def may_be_private(self, manifest: str) -> bool:
+        """A private folder's manifest refuses each of its files, and is parsed only for the first."""
+        if manifest not in self._private and _may_be_private(manifest):
+            self._private.add(manifest)
+        return manifest in self._private
 
     def suffixes_beside(self, path: str) -> list[str]:
         """What follows a file's name in those of its neighbours that may be its receipts and manifests."""
@@ -106,7 +113,7 @@ class Sidecars:
         folder = path.parent.resolve()
         targets = [path.resolve(), *path.resolve().parents] if path.is_symlink() else []
         for sidecars in (self, *(Sidecars(each, self._folders) for each in (folder, *folder.parents, *targets))):
-            for place in filter(_may_be_private, sidecars.manifests()):
+            for place in filter(self._folders.may_be_private, sidecars.manifests()):
                 raise Failure("manifest", f"the file may be private, as {place} shows, so nothing was sent; {advice}")
 
     def changes(self, sha256: str, vkey: str, *, are_refused: bool) -> list[Notice]:
