@@ -69,7 +69,7 @@ test("an auditor accepts a service's events, and notices one that is changed, le
   const [, stated] = /about (\d+) bytes/.exec(guide);
   assert.equal(Math.round(((await used()).used - before.used) / records.length / 10) * 10, Number(stated));
 
-  for (const name of ["audit.pub", "council.json"]) cpSync(log.path(name), log.path(`auditor/${name}`));
+  cpSync(log.path("audit.pub"), log.path("auditor/audit.pub"));
   const byPackages = (status) =>
     Object.entries(programs).map(([language, [, audit]]) => run(language, audit, "auditor", status));
   handOver(records);
