@@ -10,10 +10,12 @@ use serde::Serialize;
 
 use crate::{
     Failure,
-    node::backup::KeyText,
     shared::{
         files,
-        keys::passphrase::{self, PassphraseArguments},
+        keys::{
+            key_text::KeyText,
+            passphrase::{self, PassphraseArguments},
+        },
         node_dir::NodeDir,
         output::Output,
     },

@@ -6,7 +6,6 @@
 mod copying;
 mod examination;
 mod interruption;
-mod key_text;
 pub(crate) mod losses;
 mod solo_log;
 pub(crate) mod timer;
@@ -33,7 +32,6 @@ use serde::Serialize;
 pub(crate) use self::{
     copying::{add_withheld, carry_over, sync_folders},
     examination::{Examined, KeyState, examine},
-    key_text::KeyText,
 };
 use self::{interruption::Interruption, solo_log::SoloLog};
 use crate::{
@@ -41,7 +39,10 @@ use crate::{
     node::{council, init::steps},
     shared::{
         advice, files,
-        keys::passphrase::{self, PassphraseArguments},
+        keys::{
+            key_text::KeyText,
+            passphrase::{self, PassphraseArguments},
+        },
         node_dir::{NodeDir, Settings, variables},
         output::Output,
         remains::{file_failure, kept_history},

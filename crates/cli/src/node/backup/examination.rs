@@ -9,10 +9,11 @@ use jurat_council::CouncilHistory;
 use jurat_crypto::{KeyUse, VerifyingKey};
 use jurat_store::{MirrorDir, StdFs, WitnessDir};
 
-use super::{HAS_TILES, Interruption, KeyText, has_line};
+use super::{HAS_TILES, Interruption, has_line};
 use crate::{
     Failure,
     shared::{
+        keys::key_text::KeyText,
         log_source::LogArguments,
         node_dir::NodeDir,
         remains::{self, file_failure, kept_history},

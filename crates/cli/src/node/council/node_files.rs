@@ -18,9 +18,9 @@ use zeroize::Zeroizing;
 
 use crate::{
     Failure,
-    node::backup::KeyText,
     shared::{
         files,
+        keys::key_text::KeyText,
         node_dir::{NodeDir, Settings},
         output::Output,
     },

@@ -56,7 +56,7 @@ impl KeyText {
     }
 
     /// Returns a node's seed. Without its passphrase, a sealed one is only checked for its length.
-    pub(super) fn seed(&self, passphrase: Option<&[u8]>) -> Result<Option<Seed>, Failure> {
+    pub(crate) fn seed(&self, passphrase: Option<&[u8]>) -> Result<Option<Seed>, Failure> {
         if self.is_sealed() && passphrase.is_none() {
             let is_whole = self.has_length_of_sealed_seed() == Some(true);
             return if is_whole {
