@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use jurat_client::outgoing::Outgoing;
+use jurat_config::{Config, ConfigError, DataError, NodeFiles, check_stored_data};
 use jurat_council::CouncilHistory;
 use jurat_store::{LogStore, ScratchFs, Vfs};
 
 use crate::publisher::Destination;
-use jurat_config::{Config, ConfigError, DataError, NodeFiles, check_stored_data};
 
 /// Checks a member's files without writing anything, not even the files that each start rewrites. So root may run
 /// it, too. Returns the council's history if there is data.

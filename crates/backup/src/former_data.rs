@@ -5,10 +5,10 @@
 use std::path::Path;
 
 use jurat_api::counts;
+use jurat_config::{Config, DataError, LastRun, LastStop, NodeFiles, published_size};
 use jurat_store::{DataDir, StdFs};
 
 use crate::{examine, recovery::OfflineRecovery};
-use jurat_config::{Config, DataError, LastRun, LastStop, NodeFiles, published_size};
 
 /// Refuses a solo log whose data is shorter than the records in the node's directory show. Nothing is changed.
 pub fn check_latest_data(dir: &Path, config: &Config, files: &NodeFiles) -> Result<(), DataError> {

@@ -15,6 +15,7 @@ use std::{
 
 pub use import::LogCopy;
 use jurat_api::counts;
+use jurat_config::{Config, DataError, NodeFiles, RECOVERY_MARK, RestoreDate, mail_files};
 use jurat_council::MemberName;
 use jurat_crypto::{Digest, NetworkId, Vkey};
 use jurat_engine::{Clock, StoredLedger};
@@ -28,7 +29,6 @@ pub use survey::VerifiedBatches;
 pub(crate) use survey::{OfferedBatches, Survey, certified_checkpoint};
 
 use crate::examine;
-use jurat_config::{Config, DataError, NodeFiles, RECOVERY_MARK, RestoreDate, mail_files};
 
 const LOG: [&str; 3] = ["index.redb", "index", "log"];
 const JOURNAL: [&str; 2] = ["journal", "synced"];

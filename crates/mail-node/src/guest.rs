@@ -9,6 +9,7 @@ mod followed_log;
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use jurat_client::{is_url, outgoing::Outgoing};
+use jurat_config::{Config, DataError, duration, mail_files::GapMark};
 use jurat_council::CouncilHistory;
 use jurat_crypto::{KeyUse, Seed, SigningKey};
 use jurat_engine::{Clock, unix_millis};
@@ -23,7 +24,6 @@ use crate::bulletins::{Bulletins, MailStartError, NodeRole, OwnerAccess};
 pub use contacts::{ContactAlarm, Contacts};
 use courier::Courier;
 pub use followed_log::FollowedLog;
-use jurat_config::{Config, DataError, duration, mail_files::GapMark};
 
 /// A member's reason to refuse a guest that is not enrolled yet. In 0.1.6 only these words tell it from a revoked key's
 /// refusal, so they never change.

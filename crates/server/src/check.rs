@@ -2,12 +2,12 @@
 
 use std::{path::PathBuf, sync::Arc};
 
+use jurat_backup::{check_start, examine_if_outdated};
+use jurat_config::{Config, NodeFiles, Restored, last_stop, tell_conversion};
 use jurat_store::StdFs;
 use tracing::warn;
 
 use crate::{RunError, losses};
-use jurat_backup::{check_start, examine_if_outdated};
-use jurat_config::{Config, NodeFiles, Restored, last_stop, tell_conversion};
 
 /// Checks a node's files without starting it. It reads everything that [`run_dir`](crate::run_dir) would read, and
 /// creates nothing. Before the first start there is no data to check.

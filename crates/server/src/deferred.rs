@@ -9,6 +9,7 @@ use std::{
 };
 
 use jurat_api::Trouble;
+use jurat_config::{Config, Enrolment};
 use jurat_http::SubmittedOperations;
 use jurat_trust::{Act, KeyBytes, KeyGroup};
 use tokio::{
@@ -20,7 +21,6 @@ use tracing::{info, warn};
 
 use self::{enrolment::EnrolmentProgress, kept::KeptOperations};
 use crate::http::Shared;
-use jurat_config::{Config, Enrolment};
 
 /// Time between two looks at the files and the registry.
 const INTERVAL: Duration = Duration::from_millis(500);

@@ -20,12 +20,19 @@ use std::{
     time::Instant,
 };
 
-use jurat_api::{RecoveryStatus, status_json::FollowingStatus};
+use jurat_api::{
+    RecoveryStatus,
+    status_json::{FollowingStatus, Status},
+};
+use jurat_backup::{Destination, PublishProgress, Publisher};
+use jurat_config::{Config, DataWatch, LastRun, duration, last_stop, tell_conversion};
+use jurat_content::PhotoLists;
 use jurat_council::Member;
 use jurat_crypto::{Digest, NetworkId, Seed};
-use jurat_engine::{DiskSpace, Receipts};
-use jurat_http::{Bodies, HttpStats, Routes, serve_with};
+use jurat_engine::{DiskSpace, Receipts, version};
+use jurat_http::{Bodies, HttpStats, Routes, listen, serve_with};
 use jurat_log::{Origin, TreeSize};
+use jurat_mail_node::{Contacts, Guest};
 use jurat_store::{DataDir, DataDirError, LogError, LogStore, MirroredLog, ScratchFs, StdFs, WriteMonitor};
 use tokio::{sync::watch, task::JoinSet};
 use tracing::info;
@@ -43,13 +50,6 @@ use super::{
     witness::{NodeWitness, WitnessedLog, follower_witness},
 };
 use copy::{Copy, keep_copying};
-use jurat_api::status_json::Status;
-use jurat_backup::{Destination, PublishProgress, Publisher};
-use jurat_config::{Config, DataWatch, LastRun, duration, last_stop, tell_conversion};
-use jurat_content::PhotoLists;
-use jurat_engine::version;
-use jurat_http::listen;
-use jurat_mail_node::{Contacts, Guest};
 
 /// State shared by a follower's request handlers.
 pub(crate) struct Following {

@@ -39,9 +39,9 @@ use axum::{
     Router,
     routing::{MethodRouter, get, post},
 };
+use jurat_mail_node::MailRoutes;
 
 use crate::{mirror::Mirrors, witness::UNDATED_COSIGNATURES};
-use jurat_mail_node::MailRoutes;
 
 /// Size of the entries at which a page of records or of a search ends, in bytes. Twenty of the largest fit, which the
 /// explorer shows on a page.

@@ -13,6 +13,7 @@ use std::{
     time::Duration,
 };
 
+use jurat_config::{Config, layout};
 use jurat_council::CouncilChange;
 use jurat_engine::Handle;
 use jurat_log::UnixMillis;
@@ -21,7 +22,6 @@ use jurat_trust::RulesVersion;
 use tokio::{sync::watch, time::sleep};
 
 use crate::RunError;
-use jurat_config::{Config, layout};
 
 /// Interval at which the file is read while an invitation waits.
 const POLL: Duration = Duration::from_millis(100);

@@ -2,11 +2,18 @@
 
 use std::sync::Arc;
 
+use jurat_backup::{Destination, Publisher, RollbackCheck, examine_if_outdated};
 use jurat_client::outgoing::Outgoing;
+use jurat_config::{
+    Config, DataWatch, LastBackup, LastRun, NodeFiles, RestoreDate, Suspect, council_files, duration,
+    last_run, last_stop, open_data, recover, run_mark, tell_conversion,
+};
+use jurat_content::PhotoLists;
 use jurat_crypto::KeyUse;
 use jurat_engine::{Clock, Cosigners, Engine, Setup, Timeouts};
-use jurat_http::{HttpStats, OwnCouncil, Routes, serve_with};
+use jurat_http::{HttpStats, OwnCouncil, Routes, listen, serve_with};
 use jurat_log::TreeSize;
+use jurat_mail_node::{Bulletins, MailRoutes, NodeRole, OwnerAccess};
 use jurat_store::{BulletinStore, LogError, LogStore, StdFs, Vfs as _};
 use tokio::sync::watch;
 use tracing::info;
@@ -22,14 +29,6 @@ use crate::{
     sockets::{local_address, reach_proxy},
     witness::{NodeWitness, WitnessedLog, witness_named},
 };
-use jurat_backup::{Destination, Publisher, RollbackCheck, examine_if_outdated};
-use jurat_config::{
-    Config, DataWatch, LastBackup, LastRun, NodeFiles, RestoreDate, Suspect, council_files, duration,
-    last_run, last_stop, open_data, recover, run_mark, tell_conversion,
-};
-use jurat_content::PhotoLists;
-use jurat_http::listen;
-use jurat_mail_node::{Bulletins, MailRoutes, NodeRole, OwnerAccess};
 
 /// Runs a member until `stop` changes. Calls `ready` once it listens. `record` tells commands where its files are.
 pub async fn run_member(

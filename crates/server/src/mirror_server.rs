@@ -6,14 +6,13 @@ use std::{
     sync::Arc,
 };
 
-use jurat_http::serve_with;
+use jurat_config::MirrorConfig;
+use jurat_http::{listen, serve_with};
 use jurat_store::DiskError;
 use tokio::{runtime::Handle, sync::watch};
 use tracing::info;
 
 use super::{LogShown, Outgoing, RunError, http, mirror::Mirrors, sockets::local_address};
-use jurat_config::MirrorConfig;
-use jurat_http::listen;
 
 /// Mirrors the logs in a directory and serves them, until `stop` changes.
 pub async fn serve_mirrors(

@@ -3,10 +3,10 @@
 use std::{net::SocketAddr, time::Duration};
 
 use jurat_client::outgoing::Dialer;
+use jurat_config::{ConfigError, OutgoingSettings};
 use tokio::net::TcpListener;
 
 use crate::RunError;
-use jurat_config::{ConfigError, OutgoingSettings};
 
 /// The addresses on which a running node listens.
 #[derive(Debug, Clone, Copy)]

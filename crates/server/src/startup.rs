@@ -7,14 +7,14 @@ use std::{
     sync::Arc,
 };
 
+use jurat_backup::check_latest_data;
+use jurat_config::{Config, ConfigError, LastRun, NodeFiles, is_unused};
 use jurat_crypto::Seed;
 use jurat_store::{DataDir, StdFs};
 use tokio::sync::watch;
 use tracing::warn;
 
 use crate::{Listening, RunError, follower::run_follower, member::run_member};
-use jurat_backup::check_latest_data;
-use jurat_config::{Config, ConfigError, LastRun, NodeFiles, is_unused};
 
 /// Runs the member, follower or guest in a directory, as `jurat run` does, until `stop` changes. Calls `ready` once
 /// the node listens. `passphrase` decrypts the node's key, if that is encrypted.

@@ -3,6 +3,8 @@
 use std::{collections::BTreeSet, sync::Arc, time::Instant};
 
 use jurat_api::PhotoSigners;
+use jurat_config::{Config, DataError, NewCopy};
+use jurat_content::PhotoLists;
 use jurat_council::CouncilHistory;
 use jurat_crypto::Digest;
 use jurat_engine::Cosigners;
@@ -25,8 +27,6 @@ use crate::{
     batches::published_path,
     comparison::{Branch, Relation, compare, last_index},
 };
-use jurat_config::{Config, DataError, NewCopy};
-use jurat_content::PhotoLists;
 
 /// Number of rounds in a repair: one for the copy's end, and one each for what the files around it have shown.
 const REPAIR_ROUNDS: u32 = 3;

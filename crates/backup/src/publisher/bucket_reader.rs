@@ -1,6 +1,7 @@
 //! Reading a node's bucket with the node's keys, for a restoration or a trial. The bucket needn't be public.
 
 use hyper::StatusCode;
+use jurat_config::Config;
 use jurat_log::{
     TileCoord, TileKind,
     redaction::{bundle_items, item_hash, redacted_path},
@@ -15,7 +16,6 @@ use super::{
     store::{Request, Store as _},
     transport::StoreError,
 };
-use jurat_config::Config;
 
 /// Reads the files that a node has published to a bucket.
 pub struct BucketReader {

@@ -2,6 +2,7 @@
 //!
 //! A decision has a time, the hashes of its entries and a signature, so it needs no redaction.
 
+use jurat_content::StoredBatch;
 use jurat_log::{LeafIndex, TreeSize};
 use jurat_store::LogError;
 use tokio::sync::watch;
@@ -11,7 +12,6 @@ use super::{
     source::Source,
 };
 use crate::batches::{PUBLISHED_BATCHES, published_path, read_run};
-use jurat_content::StoredBatch;
 
 /// File with the number of full files. The checkpoint doesn't tell, since its publisher may have stored no decisions.
 const STORED: &str = "decisions/stored";

@@ -8,6 +8,7 @@ use std::{
 
 use hyper::Uri;
 use jurat_client::{Servers, outgoing::Outgoing};
+use jurat_config::{Config, ConfigError};
 use jurat_council::MAX_HISTORY_BYTES;
 use jurat_log::{MAX_ENTRY_BYTES, Origin, TILE_WIDTH, TileCoord, TreeSize};
 use jurat_store::{DiskError, LogError, MirrorDirError};
@@ -22,7 +23,6 @@ use super::{
     s3::BucketFolder,
     transport::{Endpoint, StoreError},
 };
-use jurat_config::{Config, ConfigError};
 
 /// Maximum size of a file that is read back, in bytes: that of a bundle.
 pub(super) const MAX_FILE_BYTES: usize = TILE_WIDTH * (2 + MAX_ENTRY_BYTES);

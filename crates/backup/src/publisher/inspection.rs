@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use jurat_config::Withheld;
+use jurat_content::StoredBatch;
 use jurat_council::CouncilHistory;
 use jurat_log::{
     Note, Redaction, TILE_WIDTH, TileCoord, TileKind, TreeSize, leaf_hash,
@@ -20,8 +22,6 @@ use super::{
     tip::{FenceRecord, file_of},
 };
 use crate::batches::{PUBLISHED_BATCHES, published_path, read_run};
-use jurat_config::Withheld;
-use jurat_content::StoredBatch;
 
 /// The files that belong to no part of the log.
 pub(super) const PAGES: [&str; 4] = [CHECKPOINT, LIST, HISTORY, PAGE];

@@ -1,13 +1,13 @@
 //! Access to a node's copy from a command, which has no running node around it.
 
 use jurat_client::outgoing::Outgoing;
+use jurat_config::{Config, ConfigError, DataError};
 use tokio::{
     runtime::{Builder, Handle, Runtime},
     sync::watch,
 };
 
 use super::{Destination, PublishProgress};
-use jurat_config::{Config, ConfigError, DataError};
 
 /// The reason why a command can't work on a node's copy.
 #[derive(Debug, thiserror::Error)]

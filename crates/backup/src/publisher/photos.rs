@@ -9,6 +9,7 @@ use std::{
 };
 
 use jurat_api::{PhotoKind, PhotoList, PhotoSigners};
+use jurat_content::{PhotoLists, row_of};
 use jurat_crypto::Digest;
 use jurat_log::{LeafIndex, Redaction, TreeSize, lookup::LOOKUP_RUN};
 use jurat_photo::{Row, Rows};
@@ -19,7 +20,6 @@ use super::{
     inspection::Fault,
     source::Source,
 };
-use jurat_content::{PhotoLists, row_of};
 
 /// Maximum number of lists that a round extends. Strangers can bring many keys, and must not hold up the checkpoint.
 const LISTS_AT_ONCE: usize = 32;

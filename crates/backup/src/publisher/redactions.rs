@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use jurat_config::Withheld;
 use jurat_log::{
     LeafIndex, TILE_WIDTH, TileCoord, TileKind, TreeSize,
     redaction::{bundle_widths, redacted_path},
@@ -15,7 +16,6 @@ use super::{
     redaction_list::{Rows, is_current, is_list, list_of, rows_in},
     source::Source,
 };
-use jurat_config::Withheld;
 
 /// The rows with which this node last brought the place up to date.
 #[derive(Clone, PartialEq, Eq)]

@@ -6,6 +6,8 @@ use std::{
 };
 
 use hyper::header;
+use jurat_config::PublishConfig;
+use jurat_http::headers::{BRIEF, FOR_EVER, HTML, JSON, OCTETS, TEXT};
 use object_store::{
     Attribute, Error, ObjectStore as _, ObjectStoreExt as _, PutMode, PutOptions, RetryConfig, UpdateVersion,
     aws::{AmazonS3, Checksum},
@@ -19,8 +21,6 @@ use super::{
     store::{Request, Store},
     transport::{Endpoint, StoreError, Transport},
 };
-use jurat_config::PublishConfig;
-use jurat_http::headers::{BRIEF, FOR_EVER, HTML, JSON, OCTETS, TEXT};
 
 /// Maximum number of concurrent requests.
 const AT_ONCE: usize = 16;

@@ -10,6 +10,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use jurat_config::{Config, NewCopy, layout::UNCONDITIONAL};
 use jurat_engine::{Cosigners, Replication, ReplicationMode, Stopped};
 use jurat_log::TreeSize;
 use jurat_store::{LogError, LogReader};
@@ -30,7 +31,6 @@ use super::{
     upkeep::Upkeep,
 };
 use crate::comparison::Relation;
-use jurat_config::{Config, NewCopy, layout::UNCONDITIONAL};
 
 /// Time for which a node's start waits for its copy.
 const START_TIMEOUT: Duration = Duration::from_secs(10);

@@ -2,6 +2,8 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
+use jurat_config::{Config, Withheld, WithheldFile};
+use jurat_content::{PageSettings, PhotoLists};
 use jurat_council::CouncilHistory;
 use jurat_engine::{Cosigners, Replication, Unreplicated};
 use jurat_log::{
@@ -25,8 +27,6 @@ use crate::{
     comparison::{Branch, Date, Relation, compare},
     recovery::certified_checkpoint,
 };
-use jurat_config::{Config, Withheld, WithheldFile};
-use jurat_content::{PageSettings, PhotoLists};
 
 /// Path and content of a file.
 pub(super) type Page = (&'static str, Vec<u8>);

@@ -3,6 +3,7 @@
 //! The decisions are the commit record: a restore takes every batch that they have. So a writer commits by replacing the
 //! first incomplete file of decisions, on the condition that it is the one that the writer has read.
 
+use jurat_content::StoredBatch;
 use jurat_crypto::Digest;
 use jurat_log::{Checkpoint, Note, Origin, TreeSize};
 use jurat_store::LogError;
@@ -15,7 +16,6 @@ use super::{
     source::Source,
 };
 use crate::batches::{PUBLISHED_BATCHES, VOID, published_path, read_run};
-use jurat_content::StoredBatch;
 
 /// The end of a copy that has nothing but this node's batches.
 pub(super) struct Tip {

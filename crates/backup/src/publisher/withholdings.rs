@@ -2,6 +2,10 @@
 
 use std::fs::{self, File};
 
+use jurat_config::{
+    Withheld, layout,
+    replacement::{Kind, replace},
+};
 use jurat_log::{LeafIndex, TileCoord, TileKind, redaction::redacted_path};
 use jurat_store::DiskError;
 use tracing::warn;
@@ -12,10 +16,6 @@ use super::{
     redaction_list::rows_in,
     source::Source,
     tip::Tip,
-};
-use jurat_config::{
-    Withheld, layout,
-    replacement::{Kind, replace},
 };
 
 impl Source {

@@ -6,6 +6,8 @@
 use std::{collections::BTreeMap, fmt::Display};
 
 use data_encoding::BASE64;
+use jurat_config::{DataError, fold};
+use jurat_content::StoredBatch;
 use jurat_council::CouncilHistory;
 use jurat_crypto::Digest;
 use jurat_log::{BatchStamp, Checkpoint, Entry, Note, TILE_WIDTH, TreeSize, UnixMillis, is_attestation};
@@ -15,8 +17,6 @@ use jurat_store::{Batch, LogEntry, LogStore};
 use jurat_trust::{OrderedTime, Registry};
 
 use super::{OfflineRecovery, VerifiedBatches, open_log};
-use jurat_config::{DataError, fold};
-use jurat_content::StoredBatch;
 
 /// Number of entries in a batch whose true end is unknown.
 const BATCH_ENTRIES: u64 = 2048;

@@ -11,6 +11,7 @@ use std::{
 };
 
 use data_encoding::BASE64;
+use jurat_content::StoredBatch;
 use jurat_council::CouncilHistory;
 use jurat_crypto::Digest;
 use jurat_log::{
@@ -20,7 +21,6 @@ use jurat_pbft::{Batch, CommitProof};
 
 use super::{LogCopy, LogEnd};
 use crate::batches::survivors;
-use jurat_content::StoredBatch;
 
 /// Maximum number of refused batches that are named. The losses count the entries of all.
 const MAX_REFUSALS: usize = 8;

@@ -1,6 +1,7 @@
 //! The times that a restore's sources show.
 
 use jurat_api::time::parse_rfc3339;
+use jurat_config::Restored;
 use jurat_council::CouncilHistory;
 use jurat_log::{BatchStamp, Note, UnixMillis};
 
@@ -9,7 +10,6 @@ use super::{
     files::{Folder, latest},
 };
 use crate::recovery::certified_checkpoint;
-use jurat_config::Restored;
 
 /// Returns the latest time in a certified checkpoint. An idle node keeps renewing its cosignature.
 pub(super) fn signed_time(note: &Note, history: &CouncilHistory) -> Option<UnixMillis> {

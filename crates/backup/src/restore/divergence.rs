@@ -1,12 +1,12 @@
 //! A solo node whose data contradicts its published copy, because the one or the other took entries after a rollback.
 
+use jurat_config::Withheld;
 use jurat_council::CouncilHistory;
 use jurat_log::{Checkpoint, LeafIndex, TreeSize};
 use jurat_store::LogReader;
 
 use super::{Published, RestoreError, files::decided_checkpoint, opened::OpenedCopy};
 use crate::comparison::{Branch, Date, Relation, compare};
-use jurat_config::Withheld;
 
 /// The branch of the log that only the node has, and that the restore gives up.
 pub(super) struct Divergence {

@@ -3,11 +3,11 @@
 use std::{io, path::PathBuf};
 
 use jurat_api::counts;
+use jurat_config::DataError;
 use jurat_log::{ReadError, TreeSize};
 use jurat_member::Absence;
 
 use crate::NodeFileError;
-use jurat_config::DataError;
 
 /// The reason why a source can't supply a file.
 #[derive(Debug, Clone, thiserror::Error)]

@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
+use jurat_config::Config;
 use jurat_council::CouncilHistory;
 
 use super::{Published, ReadFailure, Warn};
-use jurat_config::Config;
 
 /// The place from which a history was taken.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -2,13 +2,13 @@
 
 use std::{path::PathBuf, sync::Arc};
 
+use jurat_config::{Config, DataError, check_recovery_finished};
 use jurat_council::CouncilHistory;
 use jurat_crypto::{NetworkId, Vkey};
 use jurat_store::{DataDir, Journal, LogError, LogStore, StdFs};
 
 use super::{Published, RestoreError, RestoreLoss, RestoreSources, Warn};
 use crate::recovery::{KeptData, OfflineRecovery};
-use jurat_config::{Config, DataError, check_recovery_finished};
 
 /// A stopped node that has lost its index, and nothing else.
 pub struct LostIndex<'a> {

@@ -2,6 +2,7 @@
 
 use std::{cell::RefCell, collections::BTreeMap};
 
+use jurat_config::Withheld;
 use jurat_crypto::Digest;
 use jurat_log::{
     Checkpoint, LeafIndex, Redaction, TILE_WIDTH, TreeSize,
@@ -10,7 +11,6 @@ use jurat_log::{
 
 use super::{RestoreSources, fragments, opened::OpenedCopy};
 use crate::recovery::LogCopy;
-use jurat_config::Withheld;
 
 /// The log at one checkpoint, with each entry from the first copy that has it.
 pub(super) struct Merged<'a> {

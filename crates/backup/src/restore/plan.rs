@@ -9,6 +9,7 @@ use std::{
 };
 
 use jurat_api::counts;
+use jurat_config::{Config, DataError, Withheld};
 use jurat_council::CouncilHistory;
 use jurat_log::Checkpoint;
 
@@ -18,7 +19,6 @@ use crate::{
     comparison::{Branch, Date, Relation, compare},
     recovery::{LogCopy as _, LogEnd, OfferedBatches, OfflineRecovery, Survey, VerifiedBatches},
 };
-use jurat_config::{Config, DataError, Withheld};
 
 /// Something that a restore loses, and that a better source would bring back.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -9,6 +9,7 @@ use std::{
 };
 
 use jurat_client::without_passwords;
+use jurat_config::{Config, Withheld};
 use jurat_council::{CouncilHistory, EpochStep, MAX_HISTORY_BYTES};
 use jurat_log::{
     BatchStamp, Checkpoint, LeafIndex, MAX_NOTE_BYTES, Note, Redaction, TILE_WIDTH, TileCoord, TileKind,
@@ -28,7 +29,6 @@ use crate::{
     publisher::{BucketReader, LIST},
     recovery::certified_checkpoint,
 };
-use jurat_config::{Config, Withheld};
 
 /// A node's published copy.
 pub struct Published {

@@ -3,6 +3,7 @@
 use std::{path::Path, rc::Rc};
 
 use jurat_api::{counts, time::rfc3339};
+use jurat_config::{Config, Succession};
 use jurat_council::CouncilHistory;
 use jurat_crypto::VerifyingKey;
 use jurat_log::{MAX_NOTE_BYTES, TreeSize};
@@ -15,7 +16,6 @@ use crate::{
     batches::BatchFile,
     comparison::{Branch, Relation, compare},
 };
-use jurat_config::{Config, Succession};
 
 /// The backup of a solo log.
 pub struct Backup<'a> {

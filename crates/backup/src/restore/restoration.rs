@@ -3,6 +3,7 @@
 use std::{path::Path, rc::Rc};
 
 use jurat_api::{RedactedEntry, counts, time::rfc3339};
+use jurat_config::{Config, DataError, LastBackup, LastStop, NewCopy, NodeFiles, Restored, Withheld};
 use jurat_council::CouncilHistory;
 use jurat_log::{BatchStamp, LeafIndex, TreeSize, UnixMillis, redaction::is_reason};
 use jurat_store::LogReader;
@@ -13,7 +14,6 @@ use super::{
     merged::Merged,
 };
 use crate::recovery::OfflineRecovery;
-use jurat_config::{Config, DataError, LastBackup, LastStop, NewCopy, NodeFiles, Restored, Withheld};
 
 const LATER_ENTRIES: &str = "; the copy has later entries without a decision, which are left out: if one of them has a \
     receipt, name the latest with --reach";

@@ -3,6 +3,7 @@
 use std::{cell::Cell, collections::BTreeMap, path::Path, rc::Rc};
 
 use jurat_api::counts;
+use jurat_config::{Config, Restored, Withheld};
 use jurat_council::CouncilHistory;
 use jurat_crypto::Digest;
 use jurat_log::{Checkpoint, LeafIndex, MAX_NOTE_BYTES, Note, TreeSize, leaf_hash};
@@ -19,7 +20,6 @@ use crate::{
     comparison::{Branch, Relation, compare},
     recovery::{OfflineRecovery, certified_checkpoint},
 };
-use jurat_config::{Config, Restored, Withheld};
 
 /// Checkpoints that the council has certified, and the copies of the log that some of them came with.
 #[derive(Default)]

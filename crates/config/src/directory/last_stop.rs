@@ -11,12 +11,11 @@ use std::{
 };
 
 use jurat_client::{time::rfc3339, without_passwords};
-use jurat_engine::Stopped;
+use jurat_engine::{Stopped, unix_millis};
 use jurat_member::Halt;
 
 use super::{layout::LAST_STOP, new_copy::NewCopy};
 use crate::{Config, DataError, config::read_bounded};
-use jurat_engine::unix_millis;
 
 /// The line in the record of a solo node that has forked from its copy, or that a clone has evicted.
 const FORKED: &str = "forked: this node does not start until 'jurat council rejoin' or the file new-copy";

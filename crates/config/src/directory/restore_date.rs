@@ -9,6 +9,7 @@ use std::{
 };
 
 use jurat_api::time::{parse_rfc3339, rfc3339};
+use jurat_engine::unix_millis;
 use jurat_store::{DataDirError, DiskError};
 use jurat_trust::MILLIS_PER_DAY;
 
@@ -19,7 +20,6 @@ use crate::{
         replacement::{Kind, replace},
     },
 };
-use jurat_engine::unix_millis;
 
 /// Time by which the record may be ahead of the clock, in milliseconds. Readers accept as much.
 const MAX_AHEAD: u64 = MILLIS_PER_DAY;

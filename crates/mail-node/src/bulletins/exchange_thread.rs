@@ -12,8 +12,7 @@ use std::{
 use jurat_crypto::VerifyingKey;
 use jurat_engine::{Clock, Commitments};
 use jurat_log::PrivateCommitment;
-use jurat_mail::Stretch;
-use jurat_mail::{BulletinEffects, BulletinExchange, FileMessage, GateRow, MailRow, RecordChange};
+use jurat_mail::{BulletinEffects, BulletinExchange, FileMessage, GateRow, MailRow, RecordChange, Stretch};
 use jurat_member::Frame;
 use jurat_pbft::{Epoch, Now, Recipient};
 use jurat_store::{BulletinStore, BulletinStoreError};

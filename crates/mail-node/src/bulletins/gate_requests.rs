@@ -4,9 +4,8 @@ use data_encoding::{BASE64, HEXLOWER};
 use jurat_client::time::rfc3339_seconds;
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_gates::{GateError, GateId};
-use jurat_mail::Stretch;
 use jurat_mail::{
-    BulletinExchange, GateNote, GateState, GateView, Incoming, NotDone, Outcome, Outgoing, Said,
+    BulletinExchange, GateNote, GateState, GateView, Incoming, NotDone, Outcome, Outgoing, Said, Stretch,
 };
 use jurat_pbft::Now;
 use serde::{Deserialize, Serialize};

@@ -8,8 +8,9 @@ use std::{
     path::Path,
 };
 
+use jurat_config::Config;
 use jurat_crypto::{KeyUse, SealingKey, SignedPrekey, SigningKey};
-use jurat_engine::Clock;
+use jurat_engine::{Clock, unix_millis};
 use jurat_mail::{
     BulletinExchange, GateRow, INBOX_LIFE, MailRow, SEALED_SECRET_BYTES, SecretSeal, StorageKey,
 };
@@ -18,8 +19,6 @@ use rand::{SeedableRng as _, rngs::StdRng};
 use zeroize::Zeroizing;
 
 use crate::bulletins::{Row, row_of};
-use jurat_config::Config;
-use jurat_engine::unix_millis;
 
 const STORAGE_KEY_ADVICE: &str = "put it back before the node starts. Without it, the messages and gates that it \
     sealed are lost: have the node removed from its gates and invited again; the log is not affected. \

@@ -11,6 +11,8 @@ use std::{
     time::Duration,
 };
 
+use jurat_config::mail_files::private_dir;
+use jurat_content::stored_batches;
 use jurat_mail::MAX_MESSAGE_BYTES;
 use serde::{Deserialize, Serialize};
 #[cfg(unix)]
@@ -30,8 +32,6 @@ use super::{
     refusal::{OwnerRefusal, Unavailable},
 };
 use crate::http::metrics::private_metrics;
-use jurat_config::mail_files::private_dir;
-use jurat_content::stored_batches;
 #[cfg(not(unix))]
 pub(crate) use unsupported::{UnixListener, UnixStream, listen};
 

@@ -2,6 +2,8 @@
 
 use std::{path::Path, sync::Arc};
 
+use jurat_config::{Config, DataError, mail_files::private_dir};
+use jurat_http::listen;
 use tokio::{net::TcpListener, sync::watch};
 use tracing::warn;
 
@@ -9,8 +11,6 @@ use super::{
     Bulletins, MailStartError, owner,
     owner_tcp::{Token, serve_tcp},
 };
-use jurat_config::{Config, DataError, mail_files::private_dir};
-use jurat_http::listen;
 
 /// The owner's port, if one is configured.
 pub struct OwnerAccess(Option<TcpListener>);

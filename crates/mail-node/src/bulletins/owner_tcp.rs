@@ -14,6 +14,7 @@ use axum::{
 };
 use data_encoding::HEXLOWER;
 use jurat_client::key_file;
+use jurat_config::mail_files::private_dir;
 use jurat_crypto::Digest;
 use jurat_http::{Problem, serve};
 use tokio::{net::TcpListener, sync::watch};
@@ -25,7 +26,6 @@ use super::{
     owner_http::router,
     secret_files::{read_start, write_new},
 };
-use jurat_config::mail_files::private_dir;
 
 /// The header that a request needs, as `curl --header @FILE` takes it.
 const FILE: &str = "authorization";

@@ -1,5 +1,6 @@
 //! Requests with which the commands send and read files. They are no promise to other programs.
 
+use jurat_content::StoredBatch;
 use jurat_gates::GateId;
 use jurat_mail::{Attachment, BulletinExchange, FileState, GateNote, LetterHead, MAX_MESSAGE_BYTES, Need};
 use jurat_pbft::Now;
@@ -12,7 +13,6 @@ use super::{
     refusal::OwnerRefusal,
     thefts::marked_name,
 };
-use jurat_content::StoredBatch;
 
 /// A request of a command. Gates and letters are named as in an [`OwnerRequest`].
 #[derive(Debug, Serialize, Deserialize)]

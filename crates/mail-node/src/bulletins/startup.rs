@@ -6,8 +6,15 @@ use std::{
 };
 
 use jurat_bulletin::{BoardLimits, BulletinKey, Effort, Header, Posting, Refusal, Rules};
+use jurat_config::{
+    DataError, MailConfig,
+    mail_files::{
+        GapMark, PREKEYS, STORAGE_KEYS, make_private_dir, make_private_file, mark_if_lost, private_dir,
+    },
+};
 use jurat_crypto::{Digest, SealingKey, SigningKey};
 use jurat_engine::Clock;
+use jurat_http::ListenError;
 use jurat_mail::{BulletinExchange, PersistedPosting, StorageKey};
 use jurat_store::{BulletinChanges, BulletinStore, BulletinStoreError, DataDir};
 use tokio::sync::watch;
@@ -28,13 +35,6 @@ use super::{
     streams::Streams,
     transfers::Transfers,
 };
-use jurat_config::{
-    DataError, MailConfig,
-    mail_files::{
-        GapMark, PREKEYS, STORAGE_KEYS, make_private_dir, make_private_file, mark_if_lost, private_dir,
-    },
-};
-use jurat_http::ListenError;
 
 /// The reason why a node's mail can't start.
 #[derive(Debug, thiserror::Error)]

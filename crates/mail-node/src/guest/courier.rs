@@ -10,6 +10,7 @@ use jurat_client::{Answer, Line, http_url};
 use jurat_council::MAX_HISTORY_BYTES;
 use jurat_crypto::VerifyingKey;
 use jurat_gossip::Backoff;
+use jurat_http::headers::OCTETS;
 use jurat_mail::{GuestRequest, Session, Ticket};
 use serde::de::DeserializeOwned;
 use tokio::{
@@ -23,7 +24,6 @@ use crate::{
     guest::UNVOUCHED,
     http::guests::MAX_VISIT_BYTES,
 };
-use jurat_http::headers::OCTETS;
 
 const PATH: &str = "/api/v1/guests";
 /// Time limit for a request and its answer.

@@ -7,10 +7,12 @@ use axum::{
     http::header,
     response::{IntoResponse, Response},
 };
-use jurat_http::{Lane, Problem, Reads};
+use jurat_http::{
+    Lane, Problem, Reads,
+    headers::{BRIEF, OCTETS, TEXT},
+};
 
 use super::MailRoutes;
-use jurat_http::headers::{BRIEF, OCTETS, TEXT};
 
 /// `GET /api/v1/answers`: all answers, for everyone. Readers don't name the answer that they look for, so
 /// nobody can tell them apart.

@@ -11,13 +11,12 @@ use axum::{
 };
 use jurat_api::{ProgressJson, UploadTermsJson};
 use jurat_crypto::{Digest, VerifyingKey};
-use jurat_http::{Lane, Problem, Reads};
+use jurat_http::{Lane, Problem, Reads, headers::OCTETS};
 use jurat_mail::{FileId, NotPaid};
 use serde::Deserialize;
 
 use super::MailRoutes;
 use crate::bulletins::files::FileError;
-use jurat_http::headers::OCTETS;
 
 /// Maximum number of chunks in an answer, which stays in memory for as long as its client takes.
 const MAX_CHUNKS_SERVED: u32 = 8;

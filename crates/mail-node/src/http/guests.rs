@@ -13,7 +13,7 @@ use data_encoding::HEXLOWER;
 use jurat_api::HostJson;
 use jurat_codec::EntryBytes;
 use jurat_crypto::VerifyingKey;
-use jurat_http::{Lane, Problem, Reads};
+use jurat_http::{Lane, Problem, Reads, headers::OCTETS};
 use jurat_mail::{GuestRequest, GuestStanding, NotHosted, Ticket, TicketError};
 
 use super::MailRoutes;
@@ -21,7 +21,6 @@ use crate::{
     bulletins::{fresh_entropy, guest_standing, reports_theft, seconds},
     guest::UNVOUCHED,
 };
-use jurat_http::headers::OCTETS;
 
 /// Maximum size of a request or a reply, in bytes.
 pub(crate) const MAX_VISIT_BYTES: usize = 1 << 20;

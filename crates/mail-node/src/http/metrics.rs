@@ -6,6 +6,7 @@
 
 use std::{fmt, sync::Arc};
 
+use jurat_http::metrics::{labelled, plain_counters, plain_gauges};
 use jurat_mail::{GateState, SEALED_CHUNK_BYTES};
 use prometheus_client::{
     collector::Collector,
@@ -14,7 +15,6 @@ use prometheus_client::{
 };
 
 use crate::bulletins::Bulletins;
-use jurat_http::metrics::{labelled, plain_counters, plain_gauges};
 
 /// The public metrics of bulletins.
 pub struct BulletinMetrics(pub Arc<Bulletins>);

@@ -7,6 +7,7 @@ use jurat_api::{
     Urgency::{Note, Warning},
 };
 use jurat_codec::EntryBytes;
+use jurat_config::{Config, Enrolment, KnownAdmins, PreparedKey};
 use jurat_engine::{Outcome, Timeouts, unix_millis};
 use jurat_log::{Entry, OpaqueOperation};
 use jurat_text::Command;
@@ -18,7 +19,6 @@ use crate::{
     http::Shared,
     problems::{free_federation, registration_of},
 };
-use jurat_config::{Config, Enrolment, KnownAdmins, PreparedKey};
 
 /// The name of the problems' check.
 const CHECK: &str = "enrolment";

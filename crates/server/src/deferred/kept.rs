@@ -4,6 +4,12 @@
 use std::{fs, io, path::PathBuf};
 
 use jurat_api::{Trouble, Urgency, time::rfc3339};
+use jurat_config::{
+    Config,
+    layout::KEPT_OPERATIONS,
+    read_bounded,
+    replacement::{Kind, replace},
+};
 use jurat_crypto::Digest;
 use jurat_engine::unix_millis;
 use jurat_http::{Submission, SubmittedOperations};
@@ -14,12 +20,6 @@ use tracing::warn;
 
 use super::{added_keys, is_in_step};
 use crate::http::Shared;
-use jurat_config::{
-    Config,
-    layout::KEPT_OPERATIONS,
-    read_bounded,
-    replacement::{Kind, replace},
-};
 
 /// Maximum number of records of the member's own operations, and of those of everybody else.
 const MAX_RECORDS: usize = 32;

@@ -15,13 +15,13 @@ use jurat_log::{
     Checkpoint, LeafIndex, Note, Redaction, TILE_WIDTH, TileCoord, TileKind, TreeSize, UnixMillis,
     redaction::may_have_redactions, split_bundle,
 };
+use jurat_mail_node::FollowedLog as _;
 use jurat_store::{Batch, LogEntry, LogError, LogStore};
 use tokio::sync::watch;
 use tracing::{error, info};
 
 use super::Following;
 use crate::witness::WitnessError;
-use jurat_mail_node::FollowedLog as _;
 
 /// Number of bytes in memory at which the store is flushed.
 const FLUSH_AT: usize = 32 << 20;

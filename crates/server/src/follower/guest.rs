@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use jurat_council::CouncilHistory;
+use jurat_mail_node::{ContactAlarm, Contacts, FollowedLog};
 use jurat_store::LogReader;
 use tokio::sync::watch;
 
 use super::Following;
 use crate::problems::{Alarm, AlarmKind};
-use jurat_mail_node::{ContactAlarm, Contacts, FollowedLog};
 
 impl FollowedLog for Following {
     fn log(&self) -> &LogReader {

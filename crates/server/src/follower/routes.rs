@@ -11,9 +11,14 @@ use axum::{
     routing::{get, post},
 };
 use jurat_api::counts;
+use jurat_content::PageSettings;
 use jurat_crypto::Digest;
 use jurat_engine::DiskSpace;
-use jurat_http::{Lane, Problem, Reads};
+use jurat_http::{
+    Lane, Problem, Reads,
+    headers::TEXT,
+    metrics::{labelled, plain_counters, plain_gauges},
+};
 use prometheus_client::{collector::Collector, encoding::DescriptorEncoder};
 
 use crate::{
@@ -25,11 +30,6 @@ use crate::{
     },
     mirror::Mirrors,
     witness::NodeWitness,
-};
-use jurat_content::PageSettings;
-use jurat_http::{
-    headers::TEXT,
-    metrics::{labelled, plain_counters, plain_gauges},
 };
 
 impl FromRef<Arc<Following>> for LogView {

@@ -11,11 +11,14 @@ use axum::{
 use data_encoding::BASE64;
 use jurat_api::SubmittedChange;
 use jurat_council::{ChangeRefusal, CouncilChange, CouncilHistory};
-use jurat_http::{Lane, Problem, Reads, of_denial};
+use jurat_http::{
+    Lane, Problem, Reads,
+    headers::{BRIEF, JSON},
+    of_denial,
+};
 use jurat_member::Denial;
 
 use super::state::Shared;
-use jurat_http::headers::{BRIEF, JSON};
 
 /// `GET /api/v1/council`: the council's history since its genesis, with proofs of each step.
 pub(crate) async fn history(State(shared): State<Arc<Shared>>, reads: Reads) -> Result<Response, Problem> {

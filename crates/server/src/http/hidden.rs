@@ -9,19 +9,19 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use jurat_api::RedactionList;
+use jurat_config::Withheld;
 use jurat_crypto::{Digest, NetworkId};
-use jurat_http::{Lane, Problem, Reads};
+use jurat_http::{
+    Lane, Problem, Reads,
+    headers::BRIEF,
+    metrics::{plain_counters, plain_gauges},
+};
 use jurat_log::{Entry, LeafIndex, Redaction, TileCoord, TileKind, redaction::redacted_path};
 use jurat_trust::{Act, ProposalId, SignedOperation};
 use prometheus_client::{collector::Collector, encoding::DescriptorEncoder};
 use serde_json::Value;
 
 use super::LogView;
-use jurat_config::Withheld;
-use jurat_http::{
-    headers::BRIEF,
-    metrics::{plain_counters, plain_gauges},
-};
 
 /// `GET /api/v1/redactions`: all entries that are withheld or erased here.
 pub(crate) async fn list(State(log): State<LogView>, reads: Reads) -> Result<Response, Problem> {

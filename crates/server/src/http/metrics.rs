@@ -13,7 +13,13 @@ use axum::{
     http::{HeaderValue, header},
     response::{IntoResponse, Response},
 };
-use jurat_http::{Lane, Problem, Reads};
+use jurat_api::status_json::MemberStatus;
+use jurat_engine::version;
+use jurat_http::{
+    Lane, Problem, Reads,
+    metrics::{labelled, labelled_gauge, plain_counters, plain_gauges},
+};
+use jurat_mail_node::BulletinMetrics;
 use jurat_member::ProtocolVersion;
 use jurat_pbft::Refusal;
 use prometheus_client::{
@@ -24,10 +30,6 @@ use prometheus_client::{
 };
 
 use super::{mirror_metrics::MirrorMetrics, publish_metrics::PublishMetrics, state::Shared};
-use jurat_api::status_json::MemberStatus;
-use jurat_engine::version;
-use jurat_http::metrics::{labelled, labelled_gauge, plain_counters, plain_gauges};
-use jurat_mail_node::BulletinMetrics;
 
 const OPENMETRICS: HeaderValue =
     HeaderValue::from_static("application/openmetrics-text; version=1.0.0; charset=utf-8");

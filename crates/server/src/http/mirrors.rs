@@ -9,14 +9,14 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use jurat_crypto::Digest;
-use jurat_http::{Lane, Problem, Reads};
+use jurat_http::{
+    Lane, Problem, Reads,
+    headers::{BRIEF, JSON, TEXT},
+};
 use jurat_store::DiskError;
 
 use super::state::Shared;
 use crate::mirror::Mirrors;
-use jurat_http::headers::BRIEF;
-use jurat_http::headers::JSON;
-use jurat_http::headers::TEXT;
 
 impl FromRef<Arc<Shared>> for Mirrors {
     fn from_ref(shared: &Arc<Shared>) -> Self {

@@ -7,10 +7,10 @@ use axum::{
     http::{HeaderMap, HeaderName, HeaderValue, header},
     response::{IntoResponse, Response},
 };
-
-use super::Shared;
 use jurat_content::PageSettings;
 use jurat_http::headers::{BRIEF, HTML};
+
+use super::Shared;
 
 /// Headers in addition to the policy in the page itself. They stop other sites from showing the page in a
 /// frame and having its readers click there.

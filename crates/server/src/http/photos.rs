@@ -10,12 +10,14 @@ use axum::{
 };
 use jurat_api::{MAX_PHOTO_KEYS, PhotoKind};
 use jurat_crypto::Digest;
-use jurat_http::{Lane, Problem, Reads};
+use jurat_http::{
+    Lane, Problem, Reads,
+    headers::{BRIEF, OCTETS},
+};
 use jurat_log::LeafIndex;
 use jurat_trust::KeyBytes;
 
 use super::LogView;
-use jurat_http::headers::{BRIEF, OCTETS};
 
 type Fields = Result<Query<Vec<(String, String)>>, QueryRejection>;
 

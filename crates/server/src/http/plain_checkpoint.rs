@@ -7,13 +7,15 @@ use axum::{
     http::{StatusCode, header},
     response::{IntoResponse, Response},
 };
-use jurat_http::{Lane, Problem, Reads};
+use jurat_http::{
+    Lane, Problem, Reads,
+    headers::{BRIEF, TEXT},
+};
 use jurat_log::{LeafIndex, Note};
 use jurat_store::LogError;
 use serde::Deserialize;
 
 use super::{LogView, Shared};
-use jurat_http::headers::{BRIEF, TEXT};
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]

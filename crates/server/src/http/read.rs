@@ -9,8 +9,12 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use jurat_api::counts;
+use jurat_backup::PublishProgress;
 use jurat_crypto::{KeyName, KeyUse, Seed};
-use jurat_http::Problem;
+use jurat_http::{
+    Problem,
+    headers::{BRIEF, JSON, TEXT},
+};
 use jurat_log::{Checkpoint, EMPTY_ROOT, Note, Origin, TreeSize};
 use jurat_member::ClockProblem;
 
@@ -23,8 +27,6 @@ use crate::{
     problems::{Alarm, AlarmKind},
     witness::NodeWitness,
 };
-use jurat_backup::PublishProgress;
-use jurat_http::headers::{BRIEF, JSON, TEXT};
 
 /// Creates the checkpoint of an empty log, signed with a member's log key. It needs no quorum.
 pub(crate) fn empty_checkpoint(origin: &Origin, name: &KeyName, seed: &Seed) -> Arc<str> {

@@ -21,14 +21,13 @@ use axum::{
 use data_encoding::BASE64;
 use jurat_api::{Growth, Stretch, SubmittedRecords, counts};
 use jurat_codec::EntryBytes;
-use jurat_http::{Answer, Lane, Problem, Reads};
+use jurat_http::{Answer, Lane, Problem, Reads, headers::BRIEF};
 use jurat_log::{Entry, LeafIndex, TreeSize};
 use jurat_store::{LogError, LogReader};
 use serde::{Deserialize, Serialize};
 
 use self::selection::{Kind, Selection};
 use super::{PAGE_BYTES, hidden, intake::Intake, state::LogView};
-use jurat_http::headers::BRIEF;
 
 /// Maximum number of records in an answer and in a request.
 const MAX_RECORDS: u64 = 1024;

@@ -14,7 +14,10 @@ use data_encoding::BASE64;
 use jurat_api::{MemberSummary, WaitingVote, time::rfc3339};
 use jurat_client::registry_json::{AsOf, KeyQuery, Query, QueryError, Summary};
 use jurat_crypto::Digest;
-use jurat_http::{Lane, Problem, Reads};
+use jurat_http::{
+    Lane, Problem, Reads,
+    headers::{BRIEF, JSON},
+};
 use jurat_log::{Entry, LeafIndex, is_attestation};
 use jurat_store::{LogError, LogReader};
 use jurat_trust::{Act, Registry, Rejection, SignedOperation};
@@ -22,7 +25,6 @@ use serde_json::Value;
 
 use super::state::Shared;
 use crate::problems::{Upkeep, is_adopting};
-use jurat_http::headers::{BRIEF, JSON};
 
 /// `GET /api/v1/registry` and the other queries to the registry: see [`Query`] and [`KeyQuery`].
 pub(crate) async fn answer(

@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 
 use data_encoding::BASE64;
 use jurat_api::log_json::{LastEntry, ProvenSubject};
+use jurat_config::Withheld;
 use jurat_council::standing::standing_in;
 use jurat_crypto::Digest;
 use jurat_http::Problem;
@@ -15,7 +16,6 @@ use jurat_store::{LogError, MAX_FOUND};
 use jurat_trust::{OrderedTime, standing::Topic};
 
 use super::state::LogView;
-use jurat_config::Withheld;
 
 impl LogView {
     /// Completes the proof about a subject. Returns `None` if that would read more than `rows` rows of the map.

@@ -3,10 +3,14 @@
 use std::sync::{Arc, atomic::AtomicU64};
 
 use axum::extract::FromRef;
+use jurat_backup::PublishProgress;
+use jurat_config::WithheldFile;
+use jurat_content::PhotoLists;
 use jurat_crypto::SigningKey;
 use jurat_engine::Handle;
 use jurat_http::{Destination, HttpStats};
 use jurat_log::{LeafIndex, TreeSize};
+use jurat_mail_node::Bulletins;
 use jurat_store::LogReader;
 
 use crate::{
@@ -15,10 +19,6 @@ use crate::{
     problems::{Alarm, AlarmKind, MemberProblems},
     witness::NodeWitness,
 };
-use jurat_backup::PublishProgress;
-use jurat_config::WithheldFile;
-use jurat_content::PhotoLists;
-use jurat_mail_node::Bulletins;
 
 /// Access to the parts of a member's node.
 pub(crate) struct Shared {

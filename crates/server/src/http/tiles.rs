@@ -13,13 +13,15 @@ use axum::{
 };
 use flate2::{Compression, write::GzEncoder};
 use jurat_crypto::Digest;
-use jurat_http::{IsDownload, Lane, Problem, Reads};
+use jurat_http::{
+    IsDownload, Lane, Problem, Reads,
+    headers::{BRIEF, FOR_EVER, OCTETS},
+};
 use jurat_log::{LeafIndex, Redaction, TILE_WIDTH, TileCoord, TileError, TileKind};
 use jurat_store::LogError;
 
 use super::{LogView, download::LargeBundle, hidden};
 use crate::mirror::Mirrors;
-use jurat_http::headers::{BRIEF, FOR_EVER, OCTETS};
 
 /// Size in bytes above which a bundle is read piece by piece, as its client takes it.
 const LARGE_BYTES: usize = 256 << 10;

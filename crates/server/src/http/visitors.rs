@@ -20,17 +20,16 @@ use axum::{
     middleware::{Next, from_fn_with_state},
     response::{IntoResponse as _, Response},
 };
-use jurat_http::{ClientAddress, Problem};
+use jurat_config::{
+    Config, LastRun,
+    layout::{Setting, named_files},
+};
+use jurat_http::{ClientAddress, Problem, headers::HTML};
 use jurat_text::Command;
 use serde_json::Value;
 
 use super::cors::OPERATORS_PATHS;
 use crate::mirror::Mirrors;
-use jurat_config::{
-    Config, LastRun,
-    layout::{Setting, named_files},
-};
-use jurat_http::headers::HTML;
 
 /// The checks whose problems say how the node or its keys could be lost or stolen.
 const PRIVATE_CHECKS: [&str; 4] = ["backup", "federation", "key", "solo log"];

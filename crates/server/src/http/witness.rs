@@ -7,12 +7,13 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use jurat_crypto::Digest;
-use jurat_http::{Lane, Problem, Reads};
+use jurat_http::{
+    Lane, Problem, Reads,
+    headers::{BRIEF, TEXT},
+};
 use jurat_log::witness::{Cosignatures, MAX_ADD_CHECKPOINT_BYTES};
 
 use crate::witness::{NodeWitness, WitnessError};
-use jurat_http::headers::BRIEF;
-use jurat_http::headers::TEXT;
 
 /// `POST /add-checkpoint`: cosigns the latest checkpoint of a log.
 pub(crate) async fn add_checkpoint(State(witness): State<NodeWitness>, body: Body) -> Response {

@@ -6,6 +6,7 @@ use std::{
 };
 
 use jurat_api::{Trouble, Urgency, status_json::Status};
+use jurat_config::{Config, KnownAdmins, Succession};
 use jurat_log::LeafIndex;
 use jurat_store::DataDir;
 use tokio::{sync::watch, task::spawn_blocking, time::timeout};
@@ -18,7 +19,6 @@ use crate::{
     deferred::DeferredProblems,
     http::{Shared, read, upkeep},
 };
-use jurat_config::{Config, KnownAdmins, Succession};
 
 /// Time for which a status waits for the registry, which a slow query may hold, and for disks, which may hang.
 const LOOK_TIMEOUT: Duration = Duration::from_millis(500);

@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 
 use jurat_api::status_json::Status;
+use jurat_config::{Config, LastRun, layout::SETTINGS};
 
 use super::{Needs, Position, Safeguards, complete_problem, completed};
-use jurat_config::{Config, LastRun, layout::SETTINGS};
 
 /// A running node's directory, with the settings of its start.
 pub(crate) struct OwnDirectory {

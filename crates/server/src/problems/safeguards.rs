@@ -18,7 +18,9 @@ use jurat_api::{
     Trouble,
     Urgency::{self, Note, Warning},
 };
+use jurat_backup::{BETTER_STORES, WITHOUT_CONDITIONS};
 use jurat_client::key_file;
+use jurat_config::{Config, is_same_disk, layout::UNCONDITIONAL};
 use jurat_council::{CouncilHistory, Seat};
 use jurat_engine::DiskSpace;
 use jurat_log::LeafIndex;
@@ -26,8 +28,6 @@ use jurat_text::Command;
 
 pub use self::backups::backup_command;
 use super::problem_of_copy_disk;
-use jurat_backup::{BETTER_STORES, WITHOUT_CONDITIONS};
-use jurat_config::{Config, is_same_disk, layout::UNCONDITIONAL};
 
 /// The name of the check under which a solo log's safeguards are listed.
 const SOLO_LOG: &str = "solo log";

@@ -8,6 +8,8 @@ use std::{
 };
 
 use jurat_client::{Servers, outgoing::Outgoing};
+use jurat_config::{Config, NewCopy, NodeFiles, Withheld, layout::RELEASED};
+use jurat_content::PhotoLists;
 use jurat_council::{CouncilHistory, Genesis, Member, MemberName, RulesVersion};
 use jurat_crypto::{KeyUse, Seed};
 use jurat_engine::{Cosigners, Replication, ReplicationMode};
@@ -33,9 +35,6 @@ use crate::publisher::{
     Destination, PublishProgress, Publisher, bucket::Bucket, commit::Committed, destination::PublishError,
     directory::Directory, s3::BucketFolder, source::Source, transport::Endpoint, upkeep::Upkeep,
 };
-use jurat_config::NodeFiles;
-use jurat_config::{Config, NewCopy, Withheld, layout::RELEASED};
-use jurat_content::PhotoLists;
 
 /// The publisher takes a runtime and a folder for a real bucket. A simulated one uses neither.
 static UNUSED: LazyLock<(Runtime, BucketFolder)> = LazyLock::new(|| {

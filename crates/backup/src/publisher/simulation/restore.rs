@@ -2,6 +2,7 @@
 
 use std::{path::Path, rc::Rc, sync::Arc};
 
+use jurat_config::{Config, Withheld, layout::BACKUP_LOG};
 use jurat_crypto::Digest;
 use jurat_log::{Checkpoint, LeafIndex, Note, redaction::item_hash};
 use jurat_store::{DataDir, LogReader, LogStore, StdFs};
@@ -21,8 +22,6 @@ use crate::{
         RestoreSources, RestoreStop, SoloNode, restore,
     },
 };
-use jurat_config::layout::BACKUP_LOG;
-use jurat_config::{Config, Withheld};
 
 /// The copy at one moment.
 struct Snapshot {

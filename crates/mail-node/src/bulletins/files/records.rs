@@ -7,11 +7,11 @@ use std::{
     time::SystemTime,
 };
 
+use jurat_config::replacement::{Kind, replace};
 use jurat_mail::{BlobStore, FileId, FileRecord};
 
 use super::{Files, intact_chunks, remove};
 use crate::bulletins::secret_files::read_start;
-use jurat_config::replacement::{Kind, replace};
 
 /// Size of a record before it is sealed, in bytes: one for the length, the encoding, and zeros.
 const RECORD_BYTES: usize = 256;

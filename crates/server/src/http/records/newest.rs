@@ -4,6 +4,7 @@ use std::num::NonZeroU32;
 
 use data_encoding::BASE64;
 use jurat_api::{NewestRecords, RecordPosition, SizeSeries, Stretch, time::rfc3339};
+use jurat_config::Withheld;
 use jurat_log::{LeafIndex, UnixMillis, lookup::LOOKUP_RUN};
 use jurat_store::LogError;
 
@@ -12,7 +13,6 @@ use super::{
     selection::{PublicEntries, Selection},
 };
 use crate::http::{LogView, PAGE_BYTES};
-use jurat_config::Withheld;
 
 /// Maximum number of entries that are read for one page.
 const MAX_SCANNED: usize = 16_384;

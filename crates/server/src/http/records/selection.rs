@@ -3,6 +3,8 @@
 use std::{collections::BTreeMap, ops::Range};
 
 use jurat_client::time::parse_rfc3339;
+use jurat_config::Withheld;
+use jurat_content::EntryFilter;
 use jurat_crypto::Digest;
 use jurat_http::Problem;
 use jurat_log::{LeafIndex, Redaction, SearchTerm, UnixMillis, WITHDRAWAL_TYPE, key_and_payload};
@@ -13,8 +15,6 @@ use serde_json::Value;
 
 use super::{Span, list, words::Words, wrong};
 use crate::http::LogView;
-use jurat_config::Withheld;
-use jurat_content::EntryFilter;
 
 /// Maximum number of keys, and of statement ids, in a query. This many fit into the request line that nginx accepts.
 const MAX_LISTED: usize = 100;

@@ -10,13 +10,13 @@ use jurat_api::{
     Urgency::{self, Note, Warning},
     time::rfc3339_seconds,
 };
+use jurat_config::{BackupRecord, LastBackup, Service, is_same_disk, layout::SETTINGS, place_of_backups};
 use jurat_engine::unix_millis;
 use jurat_log::LeafIndex;
 use jurat_text::Command;
 use jurat_trust::MILLIS_PER_DAY;
 
 use super::{Position, Safeguards};
-use jurat_config::{BackupRecord, LastBackup, Service, is_same_disk, layout::SETTINGS, place_of_backups};
 
 /// Age at which the last backup is overdue, in days. The packaged timer makes one each day.
 const MAX_BACKUP_DAYS: u64 = 2;
