@@ -40,7 +40,7 @@ pub(crate) struct Arguments {
 }
 
 #[derive(Serialize)]
-struct Made {
+struct NewKey {
     /// Name of the attestor.
     name: String,
     /// The public key.
@@ -63,7 +63,7 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     };
     let (secret, vkey) = generate(name.clone())?;
     key_file::write(&path, &secret, passphrase.as_ref().map(|p| p.as_slice())).map_err(Failure::from)?;
-    let made = Made { name: name.to_string(), vkey: vkey.to_string(), key: path };
+    let made = NewKey { name: name.to_string(), vkey: vkey.to_string(), key: path };
     output.document(&made, || made.vkey.clone());
     if !output.is_json() {
         output.complain(&format!(

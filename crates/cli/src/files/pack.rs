@@ -62,7 +62,7 @@ pub(crate) struct Arguments {
 
 /// The pack that was written, as `--json` prints it.
 #[derive(Serialize)]
-struct Written<'a> {
+struct WrittenPack<'a> {
     /// The pack.
     #[serde(serialize_with = "names::serialize")]
     file: &'a Path,
@@ -115,7 +115,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     }
 
     let scope = draft.pack().scope();
-    let written = Written { file: out, scope: scope.clone() };
+    let written = WrittenPack { file: out, scope: scope.clone() };
     output.result(&written, || format!("wrote {}\n{scope}", names::shown(out)).trim_end().into());
     if let Some(folder) = spoiled {
         let [zip, folder] = [out, &folder].map(|path| names::shown(path));

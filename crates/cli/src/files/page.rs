@@ -95,7 +95,7 @@ pub(crate) struct Arguments {
 
 /// The page that was written, as `--json` prints it.
 #[derive(Serialize)]
-struct Written<'a> {
+struct WrittenPage<'a> {
     /// The page.
     #[serde(serialize_with = "jurat_text::names::serialize")]
     file: &'a PathBuf,
@@ -179,7 +179,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     let page = settings.verify_page();
     files::write_result(&arguments.output, page.as_bytes(), "such a page", is_page)?;
     let policy = content_security_policy(&page);
-    let written = Written { file: &arguments.output, bytes: page.len(), content_security_policy: policy };
+    let written = WrittenPage { file: &arguments.output, bytes: page.len(), content_security_policy: policy };
     output.result(&written, || {
         format!(
             "wrote {}: open it in a browser\n\

@@ -177,7 +177,7 @@ struct PeerJson {
 
 /// The result of an import, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Imported {
+struct ImportedPeers {
     /// The number of peers that were not known before.
     new: usize,
     /// The manifest's peers from which the log is read now.
@@ -382,7 +382,7 @@ fn import(arguments: &ImportArguments, output: Output) -> Result<(), Failure> {
     let new = new.map_err(failed)?;
     dir.put_sources(&with).map_err(Failure::local)?;
     let text = |addresses: &[Address]| addresses.iter().map(ToString::to_string).collect();
-    let imported = Imported { new, used: text(&used), unused: text(&unused) };
+    let imported = ImportedPeers { new, used: text(&used), unused: text(&unused) };
     output.result(&imported, || {
         format!(
             "{} new peers; used: {}; not used: {}",

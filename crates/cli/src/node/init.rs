@@ -91,7 +91,7 @@ fn not_for_guests() -> impl Iterator<Item = &'static str> {
 
 /// The new node, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Made {
+struct NewLog {
     /// The log's origin.
     origin: String,
     /// The policy file.
@@ -110,7 +110,7 @@ struct Made {
     public: Option<PublicLog>,
 }
 
-impl Made {
+impl NewLog {
     fn of(council::Founded { origin, policy, mut members }: council::Founded) -> Result<Self, Failure> {
         let node = members.pop().ok_or_else(|| Failure::Internal("the new log has no node".into()))?;
         Ok(Self { origin, policy, node, writer: None, left_to_do: Vec::new(), public: None })
@@ -134,7 +134,7 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let passphrase = new_passphrase::or_ask(for_new_node(&arguments.passphrase)?)?;
     let passphrase = passphrase.as_deref().map(Vec::as_slice);
     let writers = arguments.writers.clone();
-    let made = Made::of(council::found_alone(dir, name, origin.clone(), *base_port, writers, passphrase)?)?;
+    let made = NewLog::of(council::found_alone(dir, name, origin.clone(), *base_port, writers, passphrase)?)?;
     mail::set_price(dir, &WorkRules::default())?;
     let terms = NodeDir::as_written(dir)?.config.read_genesis().map_err(Failure::local)?.writers();
     output.result(&made, || {

@@ -38,15 +38,15 @@ struct Pending {
     /// The federation that the answer is for.
     federation: FederationId,
     /// Proposals that the federation has not decided about.
-    decide: Vec<Waiting>,
+    decide: Vec<PendingItem>,
     /// Proposals of others that the federation may witness.
-    witness: Vec<Waiting>,
+    witness: Vec<PendingItem>,
     /// Its own proposals, which others have to decide or witness.
-    proposed: Vec<Waiting>,
+    proposed: Vec<PendingItem>,
 }
 
 #[derive(Debug, Serialize)]
-struct Waiting {
+struct PendingItem {
     /// The proposal's id.
     proposal: String,
     /// The proposing federation.
@@ -137,12 +137,12 @@ fn trusting(registry: &OpenRegistry, own: &FederationId) -> Result<Vec<Federatio
     Ok(trusting.map(|trust| trust.source).collect())
 }
 
-fn look(registry: &OpenRegistry, brief: ProposalBrief) -> Result<(Checked, Waiting), Failure> {
+fn look(registry: &OpenRegistry, brief: ProposalBrief) -> Result<(Checked, PendingItem), Failure> {
     let proposal = brief.id.parse::<ProposalId>().map_err(Failure::bad_response)?;
     let checked = Checked::read(registry, proposal)?;
     let ProposalBrief { id: proposal, proposer, action, description, expires_at, .. } = brief;
     let (waits_for, is_vote) = (checked.waits_for(), checked.vote().is_some());
-    Ok((checked, Waiting { proposal, proposer, action, description, expires_at, waits_for, is_vote }))
+    Ok((checked, PendingItem { proposal, proposer, action, description, expires_at, waits_for, is_vote }))
 }
 
 /// Lists the proposals. `node` is the URL that was asked.
@@ -165,8 +165,8 @@ fn describe(pending: &Pending, node: Option<&str>) -> String {
     groups.join("\n")
 }
 
-fn row(waiting: &Waiting, node: Option<&str>) -> String {
-    let Waiting { proposal, proposer, action, description, expires_at, waits_for, .. } = waiting;
+fn row(waiting: &PendingItem, node: Option<&str>) -> String {
+    let PendingItem { proposal, proposer, action, description, expires_at, waits_for, .. } = waiting;
     let first = description.as_str().lines().next().unwrap_or_default();
     let id = short(proposal);
     let show =

@@ -17,7 +17,7 @@ const MAX_BYTES: usize = 64 << 10;
 /// The format of the file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Document {
+struct ChangeDocument {
     network: String,
     /// The epoch that the change ends.
     epoch: u64,
@@ -42,7 +42,7 @@ struct Content {
     invitation: Option<CouncilChange>,
 }
 
-impl Document {
+impl ChangeDocument {
     fn new(network: String, change: &CouncilChange, invitation: Option<&CouncilChange>) -> Self {
         Self {
             network,
@@ -92,7 +92,7 @@ fn read_any(path: &Path) -> Result<Content, Failure> {
             path.display()
         ))
     };
-    let document: Document = serde_json::from_slice(&json).map_err(|error| refused(&error))?;
+    let document: ChangeDocument = serde_json::from_slice(&json).map_err(|error| refused(&error))?;
     let decode = |text: &String| {
         let bytes = BASE64.decode(text.as_bytes()).map_err(|error| refused(&error))?;
         CouncilChange::decode(&bytes).map_err(|error| refused(&error))
@@ -103,7 +103,7 @@ fn read_any(path: &Path) -> Result<Content, Failure> {
         invitation.newcomers().any(|newcomer| Some(newcomer) == request.change().joins())
     };
     // The readable fields have room for one newcomer.
-    if document != Document::new(document.network.clone(), &request, invitation.as_ref())
+    if document != ChangeDocument::new(document.network.clone(), &request, invitation.as_ref())
         || request.invited_at().is_some()
         || !invitation.as_ref().is_none_or(has_request)
     {
@@ -113,7 +113,7 @@ fn read_any(path: &Path) -> Result<Content, Failure> {
 }
 
 pub(crate) fn write(path: &Path, history: &CouncilHistory, change: &CouncilChange) -> Result<(), Failure> {
-    write_document(path, &Document::new(history.genesis().network().to_string(), change, None))
+    write_document(path, &ChangeDocument::new(history.genesis().network().to_string(), change, None))
 }
 
 /// Writes a newcomer's request, with the invitation that has taken it up.
@@ -124,10 +124,13 @@ pub(crate) fn write_invited(
     invitation: &CouncilChange,
 ) -> Result<(), Failure> {
     let request = CouncilChange::new(invitation.epoch(), MembershipChange::Add(newcomer.clone()));
-    write_document(path, &Document::new(history.genesis().network().to_string(), &request, Some(invitation)))
+    write_document(
+        path,
+        &ChangeDocument::new(history.genesis().network().to_string(), &request, Some(invitation)),
+    )
 }
 
-fn write_document(path: &Path, document: &Document) -> Result<(), Failure> {
+fn write_document(path: &Path, document: &ChangeDocument) -> Result<(), Failure> {
     let json = serde_json::to_string_pretty(document).map_err(Failure::internal)? + "\n";
     Ok(files::write_whole(path, json.as_bytes())?)
 }
@@ -141,7 +144,7 @@ pub(crate) fn write_request(
     output: Output,
 ) -> Result<(), Failure> {
     let mut change = change.clone();
-    let is_change = |there: &[u8]| serde_json::from_slice::<Document>(there).is_ok();
+    let is_change = |there: &[u8]| serde_json::from_slice::<ChangeDocument>(there).is_ok();
     files::check_place(path, "a council change", is_change)?;
     if let Ok(known) = read_any(path)
         && !change.merge(&known.request)

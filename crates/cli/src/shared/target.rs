@@ -179,7 +179,9 @@ impl Context {
         for (place, pin) in self.settings().pins.iter().enumerate() {
             let has_url = remembered_by.map_or_else(|| pin.has_url_in(source), |own| std::ptr::eq(own, pin));
             match pin.history() {
-                Ok(history) => pins.extend(history.map(|history| Known { place, pin, history, has_url })),
+                Ok(history) => {
+                    pins.extend(history.map(|history| ReadablePin { place, pin, history, has_url }))
+                }
                 // A lost pin is not replaced on a node's word.
                 Err(failure) if has_url || place == 0 => {
                     stop_if(must_agree && has_url, failure)?;
@@ -205,7 +207,8 @@ impl Context {
 
         let found = pins.iter().find(|known| known.history.genesis() == shown.genesis());
         // The default log's URL must show the default log, even if another pin has that URL too.
-        let owns_url = |known: &Known<'_>| known.has_url && (known.place == 0) == (likeliest.place == 0);
+        let owns_url =
+            |known: &ReadablePin<'_>| known.has_url && (known.place == 0) == (likeliest.place == 0);
         if likeliest.has_url && !found.is_some_and(owns_url) {
             if must_stop {
                 return Err(Failure::CheckFailed(other_network(
@@ -284,7 +287,7 @@ impl Context {
 }
 
 /// A pin whose history can be read.
-struct Known<'a> {
+struct ReadablePin<'a> {
     place: usize,
     pin: &'a Pin,
     history: CouncilHistory,

@@ -60,7 +60,7 @@ pub(crate) fn in_repository(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(path)
 }
 
-/// Finds a type by its name in a module, or without one by a path such as `cli::files::keygen::Made`. A path may leave out
+/// Finds a type by its name in a module, or without one by a path such as `cli::files::keygen::NewKey`. A path may leave out
 /// its last modules if it is still unique.
 pub(crate) fn find(path: &str, user: Option<&Module>) -> (&'static Module, &'static Item) {
     let (parent, name) = path.rsplit_once("::").unwrap_or(("", path));

@@ -31,7 +31,7 @@ const OVERRIDES: [(&str, &str); 4] = [
 
 /// The settings, as `--json` prints them.
 #[derive(Serialize)]
-struct Settings {
+struct UserSettings {
     /// The file with the settings, which may not exist yet.
     #[serde(serialize_with = "names::serialize")]
     config: PathBuf,
@@ -86,7 +86,7 @@ type Row = (&'static str, Vec<String>, &'static str);
 
 pub(super) fn print(path: &Path, defaults: &Defaults, output: Output) -> Result<(), Failure> {
     let other_logs = defaults.pins.iter().skip(1).map(|pin| LogSettings::read(pin, path));
-    let settings = Settings {
+    let settings = UserSettings {
         config: path.into(),
         key: defaults.attestor_key.clone(),
         names: defaults.names,
@@ -158,7 +158,7 @@ fn describe_key(public: &PublicKey) -> String {
     format!("{}  {name}", fingerprint(&public.key))
 }
 
-fn describe(settings: &Settings) -> String {
+fn describe(settings: &UserSettings) -> String {
     let key = Vec::from_iter(settings.key.as_deref().map(names::shown));
     let mut text = format!("settings in {}", names::shown(&settings.config));
     text += &describe_rows([("your key", key, "none: 'jurat use --key FILE' sets one")]);

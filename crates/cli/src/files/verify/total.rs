@@ -25,12 +25,12 @@ pub(super) struct Total {
     shown: usize,
     trusted: Trusted,
     /// The answers for files whose only flaw is their signer. Only the end tells whether they are the rule or exceptions.
-    untrusted: BTreeMap<Summary, Vec<String>>,
+    untrusted: BTreeMap<GroupSummary, Vec<String>>,
 }
 
 /// The properties that a group of files shares.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Summary {
+struct GroupSummary {
     outcome: &'static str,
     lines: String,
 }
@@ -45,7 +45,7 @@ impl Total {
             self.trusted.add(verdict, answer.into(), context);
             return true;
         }
-        let Some(summary) = Summary::of_untrusted(verdict, context) else { return false };
+        let Some(summary) = GroupSummary::of_untrusted(verdict, context) else { return false };
         self.untrusted.entry(summary).or_default().push(answer.into());
         true
     }
@@ -79,7 +79,7 @@ impl Total {
         if groups.is_empty() {
             texts.push(format!("{all} files: all shown above"));
         }
-        for (position, (files, Summary { outcome, lines })) in groups.into_iter().enumerate() {
+        for (position, (files, GroupSummary { outcome, lines })) in groups.into_iter().enumerate() {
             let count = match (position, shown) {
                 _ if files == all => format!("{all} files: all"),
                 (0, 0) => format!("{all} files: {files}"),
@@ -101,7 +101,7 @@ fn is_uneventful(verdict: &Verdict) -> bool {
         && verdict.account().is_some_and(|account| account.authors.iter().all(is_unchanged))
 }
 
-impl Summary {
+impl GroupSummary {
     /// Returns `None` if anything but its signers keeps a file from being an ordinary one.
     fn of_untrusted(verdict: &Verdict, context: &Context<'_>) -> Option<Self> {
         let (outcome, last_line) = match (verdict.outcome(), verdict.doubt()) {
@@ -164,10 +164,10 @@ impl Trusted {
         self.caveats.extend(types.map(|kind| line("also states", &kind)));
     }
 
-    fn summary(self) -> Summary {
+    fn summary(self) -> GroupSummary {
         let mut lines = answer::limited(Vec::from_iter(self.signers));
         lines.extend(self.oldest_check.map(|(_, line)| line));
         lines.extend(self.caveats);
-        Summary { outcome: if self.is_offline { "trusted, checked offline" } else { "trusted" }, lines }
+        GroupSummary { outcome: if self.is_offline { "trusted, checked offline" } else { "trusted" }, lines }
     }
 }

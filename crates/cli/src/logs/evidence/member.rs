@@ -26,7 +26,7 @@ pub(super) struct Lie {
     /// The id of the accused member.
     member: u16,
     #[serde(flatten, skip_serializing_if = "Option::is_none")]
-    known: Option<Known>,
+    known: Option<AccusedMember>,
     /// The kind of statement that was signed twice: `pre-prepare`, `prepare`, `commit` or `checkpoint`.
     signed: &'static str,
     /// The view; checkpoints have none.
@@ -40,7 +40,7 @@ pub(super) struct Lie {
 
 /// The accused member, as the council's history describes it.
 #[derive(Debug, Serialize)]
-struct Known {
+struct AccusedMember {
     /// The member's name, according to the history.
     name: String,
     /// Its voting key.
@@ -127,7 +127,7 @@ impl Lie {
         let council = history.chain().council_of(epoch);
         let council = council.ok_or_else(|| NotProven::Newer { epoch, last: history.epoch() })?;
         let culprit = evidence.verify(council)?;
-        let known = history.seat(culprit).zip(council.key(culprit)).map(|(seat, key)| Known {
+        let known = history.seat(culprit).zip(council.key(culprit)).map(|(seat, key)| AccusedMember {
             name: seat.member.name.to_string(),
             vote_key: Vkey::new(seat.member.vote.name().clone(), seat.member.vote.kind(), *key).to_string(),
             origin: history.genesis().origin().to_string(),

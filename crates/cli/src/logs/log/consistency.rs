@@ -39,7 +39,7 @@ pub(crate) struct Arguments {
 
 /// The proof, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Proof {
+struct ShownConsistency {
     /// Size of the kept checkpoint.
     old_size: u64,
     /// Its root.
@@ -75,7 +75,7 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     let new_root = tree_root(&log.reader, new).map_err(proof_failure)?;
     let proof = ConsistencyProof::generate(&log.reader, old, new).map_err(prove_failure)?;
     proof.verify(old, new, &old_root, &new_root).map_err(|error| Failure::CheckFailed(error.to_string()))?;
-    let shown = Proof {
+    let shown = ShownConsistency {
         old_size: old.value(),
         old_root: old_root.to_string(),
         new_size: new.value(),

@@ -62,7 +62,7 @@ struct Report {
     /// The number of certified checkpoints whose signatures and roots were checked.
     checkpoints: u64,
     /// The faults; if there are any, the exit code is 1.
-    findings: Vec<Finding>,
+    findings: Vec<FsckFinding>,
     /// The number of findings beyond the first 1000.
     more: u64,
     /// The number of files that `--repair` restored or removed; `findings` has the faults that remain.
@@ -75,7 +75,7 @@ struct Report {
 }
 
 #[derive(Debug, Serialize)]
-struct Finding {
+struct FsckFinding {
     /// The faulty file.
     #[serde(serialize_with = "jurat_text::names::serialize")]
     path: PathBuf,
@@ -150,8 +150,9 @@ fn check_node(arguments: &Arguments, output: Output) -> Result<(), Failure> {
             checked = jurat_store::fsck(&dir).map_err(Failure::local)?;
         }
     }
-    let finding = |finding: jurat_store::Finding| Finding { path: finding.path, problem: finding.problem };
-    let mut findings: Vec<Finding> = checked.findings.into_iter().map(finding).collect();
+    let finding =
+        |finding: jurat_store::Finding| FsckFinding { path: finding.path, problem: finding.problem };
+    let mut findings: Vec<FsckFinding> = checked.findings.into_iter().map(finding).collect();
     let mut checkpoints = 0;
     let mut copy = None;
     // Roots can only be compared with an undamaged log.
@@ -165,7 +166,7 @@ fn check_node(arguments: &Arguments, output: Output) -> Result<(), Failure> {
         let history = council(genesis, &state)?;
         let problems;
         (checkpoints, problems) = check_checkpoints(&store.reader(), &history).map_err(Failure::local)?;
-        findings.extend(problems.into_iter().map(|problem| Finding { path: index.clone(), problem }));
+        findings.extend(problems.into_iter().map(|problem| FsckFinding { path: index.clone(), problem }));
         if findings.is_empty() && config.is_synchronous() && keeps_alone(&config, &history) {
             copy = Some(audit_copy(&config, &store.reader(), &history, arguments.repair));
         }
@@ -177,7 +178,8 @@ fn check_node(arguments: &Arguments, output: Output) -> Result<(), Failure> {
         repaired += copy.repaired;
         let listed = copy.findings.iter().take(MAX_FINDINGS);
         findings.extend(
-            listed.map(|(name, problem)| Finding { path: publish.to.join(name), problem: problem.clone() }),
+            listed
+                .map(|(name, problem)| FsckFinding { path: publish.to.join(name), problem: problem.clone() }),
         );
         more = copy.findings.len().saturating_sub(MAX_FINDINGS) as u64;
         if let Some(size) = copy.ahead {

@@ -61,7 +61,7 @@ struct SourceArguments {
 
 /// The result, as `--json` prints it.
 #[derive(Debug, Default, Serialize)]
-struct Imported {
+struct ImportedEntries {
     /// The number of attestations in the old log.
     attestations: u64,
     /// The number of its other entries, which have no meaning in another log.
@@ -88,7 +88,7 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     }
 
     let mut import =
-        Import { log: &log, plan: &plan, client: &client, output, imported: Imported::default() };
+        Import { log: &log, plan: &plan, client: &client, output, imported: ImportedEntries::default() };
     // Bad news goes first, so that a run that is cut short clears nothing.
     let unguarded = import.submit_bad_news()?;
     if import.imported.refused > 0 && !arguments.leave_out {
@@ -149,7 +149,7 @@ struct Import<'a> {
     plan: &'a Plan,
     client: &'a Client,
     output: Output,
-    imported: Imported,
+    imported: ImportedEntries,
 }
 
 impl Import<'_> {
@@ -213,7 +213,7 @@ impl Import<'_> {
 async fn submit<'a>(
     client: &Client,
     attestations: &'a [Attestation],
-    imported: &mut Imported,
+    imported: &mut ImportedEntries,
     output: Output,
 ) -> Result<Vec<&'a Attestation>, Failure> {
     let mut refused = Vec::new();

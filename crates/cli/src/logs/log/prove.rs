@@ -35,7 +35,7 @@ pub(crate) struct Arguments {
 
 /// The proof, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Proof {
+struct ShownInclusion {
     /// The entry's place in the log.
     index: u64,
     /// The entry's leaf hash.
@@ -58,7 +58,7 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     let proof = InclusionProof::generate(&log.reader, index, log.size()).map_err(prove_failure)?;
     let (leaf, root) = (log.hash_of(&bytes), *log.checkpoint.root());
     proof.verify(index, log.size(), &leaf, &root).map_err(|error| Failure::CheckFailed(error.to_string()))?;
-    let shown = Proof {
+    let shown = ShownInclusion {
         index: index.value(),
         leaf_hash: leaf.to_string(),
         log_size: log.size().value(),

@@ -68,7 +68,7 @@ pub(crate) struct Arguments {
 
 /// A receipt, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Asked {
+struct WitnessedReceipt {
     /// The receipt, to which the new lines were added.
     #[serde(serialize_with = "jurat_text::names::serialize")]
     file: PathBuf,
@@ -84,7 +84,7 @@ struct Asked {
     dated_receipt: Option<PathBuf>,
 }
 
-impl Asked {
+impl WitnessedReceipt {
     /// Names each signer once, though all members sign as the log, and a witness may have two keys.
     fn describe(&self) -> String {
         let mut seen = BTreeSet::new();
@@ -97,7 +97,7 @@ impl Asked {
 }
 
 /// A receipt without its checkpoint, which others may share.
-struct Waiting {
+struct ReceiptHead {
     file: PathBuf,
     proof: String,
 }
@@ -105,7 +105,7 @@ struct Waiting {
 /// A checkpoint and the receipts that end with it.
 struct Group {
     note: Note,
-    receipts: Vec<Waiting>,
+    receipts: Vec<ReceiptHead>,
 }
 
 pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
@@ -144,7 +144,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
         witnesses.cosign(&mut note, &log, &policy)?;
         let checked = policy.check(&note);
         may_pass |= witnesses.has_lost_one && checked.is_err();
-        for Waiting { file, proof } in receipts {
+        for ReceiptHead { file, proof } in receipts {
             if let Err(error) = &checked {
                 lacking += 1;
                 output.complain(&format!("{}: {error}", names::shown(&file)));
@@ -156,8 +156,12 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
                 continue;
             }
             let signers = note.signatures().iter().map(|line| line.name().to_string());
-            let asked =
-                Asked { file, log_size: size.value(), signers: signers.collect(), dated_receipt: None };
+            let asked = WitnessedReceipt {
+                file,
+                log_size: size.value(),
+                signers: signers.collect(),
+                dated_receipt: None,
+            };
             if dated::is_dated(&note, &policy) {
                 output.result(&asked, || asked.describe());
             } else {
@@ -242,7 +246,7 @@ fn group(paths: &[PathBuf], origin: &Origin) -> Result<BTreeMap<(TreeSize, Strin
         let proof = text.strip_suffix(receipt.checkpoint()).unwrap_or_default().to_owned();
         let key = (checkpoint.size(), note.to_string());
         let group = groups.entry(key).or_insert_with(|| Group { note, receipts: Vec::new() });
-        group.receipts.push(Waiting { file: file.clone(), proof });
+        group.receipts.push(ReceiptHead { file: file.clone(), proof });
     }
     Ok(groups)
 }

@@ -74,7 +74,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         keep: arguments.keep,
         known: BTreeSet::new(),
     };
-    let mut reader = Reader { arguments, output, known: BTreeSet::new(), losses, failures: 0 };
+    let mut reader = InboxReader { arguments, output, known: BTreeSet::new(), losses, failures: 0 };
     reader.show_new(arguments.all)?;
     for (letter, file) in letters(&arguments.dir, &ReaderRequest::Arriving)? {
         output.complain(&describe(&letter, &Received::at_node(&arguments.dir, None, file.as_ref())?, None));
@@ -87,7 +87,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     outcome(reader.failures)
 }
 
-struct Reader<'a> {
+struct InboxReader<'a> {
     arguments: &'a Arguments,
     output: Output,
     /// The messages that this run has shown or passed over.
@@ -97,7 +97,7 @@ struct Reader<'a> {
     failures: usize,
 }
 
-impl Reader<'_> {
+impl InboxReader<'_> {
     fn show_new(&mut self, with_read: bool) -> Result<(), Failure> {
         let OwnerAnswer::Letters(letters) = ask(&self.arguments.dir, &OwnerRequest::Letters)? else {
             return Err(other_answer());

@@ -127,7 +127,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let drafts = ContentArguments::each(arguments.text.as_deref(), &arguments.file);
     let contents = drafts.iter().map(ContentArguments::open).collect::<Result<Vec<_>, _>>()?;
     let (key, mut words) = arguments.signer()?;
-    let mut source = Source::connect(arguments, key, output)?;
+    let mut source = Sender::connect(arguments, key, output)?;
     if let Some(limit) = source.hosts.iter().filter_map(|host| host.terms.max_file).max() {
         drafts.iter().try_for_each(|draft| draft.check_length(limit))?;
     }
@@ -152,7 +152,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 }
 
 /// A source that knows the terms of the named nodes.
-struct Source<'a> {
+struct Sender<'a> {
     arguments: &'a Arguments,
     key: SigningKey,
     /// The nodes that have taken everything so far.
@@ -160,7 +160,7 @@ struct Source<'a> {
     work: Work,
 }
 
-impl<'a> Source<'a> {
+impl<'a> Sender<'a> {
     fn connect(arguments: &'a Arguments, key: SigningKey, output: Output) -> Result<Self, Failure> {
         let work = Work { threads: arguments.threads, max_effort: arguments.max_effort, attempts: 0, output };
         let Arguments { to, network, .. } = *arguments;

@@ -147,14 +147,14 @@ fn show_gate(
     let after = if arguments.all || arguments.own { 0 } else { gate.read };
     let progress =
         places.entry(gate.id.clone()).or_insert_with(|| GateCursor { after, ..GateCursor::default() });
-    let mut reader = Reader { arguments, gate, aside, progress, output, failures: 0 };
+    let mut reader = GateReader { arguments, gate, aside, progress, output, failures: 0 };
     reader.show_earlier(is_first)?;
     reader.show_later()?;
     Ok(reader.failures)
 }
 
 /// One look at a gate.
-struct Reader<'a> {
+struct GateReader<'a> {
     arguments: &'a Arguments,
     gate: &'a GateJson,
     /// The posts that were listed and stay unread.
@@ -164,7 +164,7 @@ struct Reader<'a> {
     failures: usize,
 }
 
-impl Reader<'_> {
+impl GateReader<'_> {
     /// Shows the posts that stayed unread: all at the first look, and later those whose files have arrived.
     fn show_earlier(&mut self, is_first: bool) -> Result<(), Failure> {
         let mut numbers = self.progress.arriving.clone();

@@ -46,7 +46,7 @@ pub(crate) struct Arguments {
 
 /// The new genesis, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Founded {
+struct NewGenesis {
     /// The written file.
     #[serde(serialize_with = "jurat_text::names::serialize")]
     genesis: PathBuf,
@@ -79,7 +79,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     };
     let json = genesis_json(&genesis)?;
     files::write_result(&arguments.out, json.as_bytes(), "a genesis of this log", is_earlier)?;
-    let founded = Founded { genesis: arguments.out.clone(), agreement };
+    let founded = NewGenesis { genesis: arguments.out.clone(), agreement };
     output.result(&founded, || {
         let own_dir = arguments.members.iter().map(|file| files::directory_of(file)).filter(|dir| NodeDir::exists(dir));
         let dir = match own_dir.collect::<Vec<_>>()[..] {

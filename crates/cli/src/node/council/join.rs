@@ -107,7 +107,7 @@ pub(super) struct NewcomerArguments {
 
 /// The request, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Requested {
+struct JoinRequest {
     /// The newcomer's directory, for `jurat run`.
     #[serde(serialize_with = "jurat_text::names::serialize")]
     dir: PathBuf,
@@ -162,7 +162,7 @@ pub(super) fn request(
     {
         given.check(former, &history)?;
         let progress = take_over(arguments, given, seed, former, &history, output)?;
-        let requested = Requested {
+        let requested = JoinRequest {
             dir: arguments.dir.clone(),
             change: path,
             name: name.to_string(),
@@ -226,7 +226,7 @@ pub(super) fn request(
     let progress = progress.transpose()?.unwrap_or_default();
     let seating = || Some(seating(&path, &change, &history));
     let left = setup.map(|setup| setup.install(dir, url, seating(), output)).transpose()?;
-    let requested = Requested {
+    let requested = JoinRequest {
         dir: dir.into(),
         change: path.clone(),
         name: name.to_string(),

@@ -37,7 +37,7 @@ pub(crate) struct Arguments {
 
 /// The request, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Requested {
+struct LeaveRequest {
     /// The request, for `jurat council sign`.
     #[serde(serialize_with = "jurat_text::names::serialize")]
     change: PathBuf,
@@ -63,7 +63,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     })?;
     change_file::write_request(&arguments.out, &history, &change, output)?;
     change_text::warn_of_lost_seat(&change, &history, output);
-    let requested = Requested {
+    let requested = LeaveRequest {
         change: arguments.out.clone(),
         epoch: epoch.0,
         leaves: arguments.member.clone(),

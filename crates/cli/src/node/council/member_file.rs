@@ -21,7 +21,7 @@ const MAX_BYTES: usize = 16 << 10;
 /// The format of the file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Document {
+struct MemberDocument {
     name: String,
     /// The origin of the log that the founders want to keep.
     origin: String,
@@ -32,7 +32,7 @@ struct Document {
     request: String,
 }
 
-impl Document {
+impl MemberDocument {
     fn new(founder: &Founder) -> Self {
         let described = founder.description();
         Self {
@@ -149,21 +149,21 @@ fn read(path: &Path, expiry: Expiry) -> Result<MemberFile, String> {
             "{shown} is not a member file as 'jurat council prepare' writes it: {error}; ask for it again"
         )
     };
-    let document: Document = serde_json::from_slice(&json).map_err(|error| not_one(&error))?;
+    let document: MemberDocument = serde_json::from_slice(&json).map_err(|error| not_one(&error))?;
     let changed = || format!("{shown} was changed after {} signed it: ask for the original", document.name);
     let request = BASE64.decode(document.request.as_bytes()).map_err(|_| changed())?;
     let request = CouncilChange::decode(&request).map_err(|_| changed())?;
     let origin = Origin::new(document.origin.as_str()).map_err(|_| changed())?;
     let until = parse_rfc3339(&document.expires).map(|millis| UnixSeconds::from(UnixMillis(millis)));
     let founder = Founder::new(origin, until.ok_or_else(changed)?, &request).map_err(|_| changed())?;
-    if Document::new(&founder) != document {
+    if MemberDocument::new(&founder) != document {
         return Err(changed());
     }
     // Another organisation's program wrote the addresses, and they go into this node's configuration and policy.
     reachable::check(&document.peer, &document.http)
         .map_err(|error| format!("{shown}: {error}; ask {} for a new file", document.name))?;
     if expiry == Expiry::Enforced && founder.until() < UnixSeconds::from(UnixMillis(unix_millis())) {
-        let Document { name, expires, .. } = document;
+        let MemberDocument { name, expires, .. } = document;
         return Err(format!(
             "{shown} expired at {expires}: ask {name} to run 'jurat council prepare' again, which keeps its keys; \
              if the council already runs, give 'jurat council accept' its words with --network"
@@ -173,6 +173,6 @@ fn read(path: &Path, expiry: Expiry) -> Result<MemberFile, String> {
 }
 
 pub(super) fn write(path: &Path, founder: &Founder) -> Result<(), Failure> {
-    let json = serde_json::to_string_pretty(&Document::new(founder)).map_err(Failure::internal)? + "\n";
+    let json = serde_json::to_string_pretty(&MemberDocument::new(founder)).map_err(Failure::internal)? + "\n";
     Ok(files::write_whole(path, json.as_bytes())?)
 }

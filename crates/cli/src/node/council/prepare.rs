@@ -74,7 +74,7 @@ pub(crate) struct Arguments {
 
 /// The founder, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Prepared {
+struct PreparedFounder {
     /// The node's directory, for `jurat run`.
     #[serde(serialize_with = "jurat_text::names::serialize")]
     dir: PathBuf,
@@ -128,7 +128,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let path = arguments.dir.join(format!("{name}.member"));
     member_file::write(&path, &founder)?;
     let described = founder.description();
-    let prepared = Prepared {
+    let prepared = PreparedFounder {
         dir: arguments.dir.clone(),
         member: path,
         name: name.to_string(),
@@ -191,7 +191,7 @@ fn own_seed(arguments: &Arguments, name: &MemberName, output: Output) -> Result<
     reuse_seed(config, passphrase.as_deref().map(Vec::as_slice), output)
 }
 
-fn describe(Prepared { name, origin, peer, http, .. }: &Prepared, config: &Config) -> String {
+fn describe(PreparedFounder { name, origin, peer, http, .. }: &PreparedFounder, config: &Config) -> String {
     let peer_listen = config.peer.as_ref().map_or_else(String::new, |peer| peer.listen.to_string());
     format!(
         "{name} is ready for the council of {origin}\n  \
@@ -201,7 +201,7 @@ fn describe(Prepared { name, origin, peer, http, .. }: &Prepared, config: &Confi
     )
 }
 
-fn next_steps(Prepared { dir, member, expires, .. }: &Prepared, config: &Config) -> String {
+fn next_steps(PreparedFounder { dir, member, expires, .. }: &PreparedFounder, config: &Config) -> String {
     let mut left = Vec::new();
     if !key_file::is_sealed(&config.key) {
         let encrypt = Command::new("jurat passphrase").path(dir, "DIR");

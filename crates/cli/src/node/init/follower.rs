@@ -26,7 +26,7 @@ use crate::{
 
 /// The new node, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Made {
+struct NewFollower {
     /// The origin of the log that it follows.
     origin: String,
     /// A copy of the policy file, or that of the council's last known epoch.
@@ -96,7 +96,7 @@ pub(super) fn make(arguments: &Arguments, output: Output) -> Result<(), Failure>
     if *guest && let Some(council) = &council {
         mail::set_price(dir, &council.genesis().rules().work)?;
     }
-    let made = Made {
+    let made = NewFollower {
         origin: log.origin().to_string(),
         policy,
         name: name.to_string(),
@@ -111,7 +111,7 @@ pub(super) fn make(arguments: &Arguments, output: Output) -> Result<(), Failure>
     Ok(())
 }
 
-fn describe(made: &Made) -> String {
+fn describe(made: &NewFollower) -> String {
     let network = made.network.iter().map(|network| format!("\n  network {network}")).collect::<String>();
     let node = made.sources.first().map_or("URL", String::as_str);
     let address = made.address.as_ref().map_or_else(String::new, |address| {

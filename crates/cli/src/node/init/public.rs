@@ -13,7 +13,7 @@ use jurat_text::names;
 use jurat_trust::{FederationId, WriterMode};
 use serde::Serialize;
 
-use super::{Arguments, Made, copy, enrolment, keys, mail, site::Site, steps, undo::Undo};
+use super::{Arguments, NewLog, copy, enrolment, keys, mail, site::Site, steps, undo::Undo};
 use crate::{
     Failure,
     node::council,
@@ -95,7 +95,7 @@ pub(super) fn make(arguments: &Arguments, output: Output) -> Result<(), Failure>
     let passphrase = passphrase.as_deref().map(Vec::as_slice);
 
     let mut undo = Undo::default();
-    let places = Places::make(dir, public, &mut undo)?;
+    let places = LogPaths::make(dir, public, &mut undo)?;
     let owner = site.as_ref().map_or(name, |site| &site.host);
     let is_new = key.as_ref().is_some_and(|key| !key.exists());
     let writer = match key {
@@ -108,7 +108,7 @@ pub(super) fn make(arguments: &Arguments, output: Output) -> Result<(), Failure>
     let origin = arguments.origin.clone().or_else(|| site.as_ref().map(Site::authority));
     let writers = arguments.writers.clone();
     let writers = if site.is_some() { writers.known_by_default() } else { writers };
-    let mut made = Made::of(council::found_alone(dir, name, origin, *base_port, writers, passphrase)?)?;
+    let mut made = NewLog::of(council::found_alone(dir, name, origin, *base_port, writers, passphrase)?)?;
 
     let copy = places.copy.as_ref().map(|dir| dir.display().to_string()).or_else(|| public.copy.clone());
     if let Some(copy) = &copy {
@@ -186,14 +186,14 @@ pub(super) fn make(arguments: &Arguments, output: Output) -> Result<(), Failure>
 }
 
 /// The real paths of a new log's directories.
-struct Places {
+struct LogPaths {
     node: PathBuf,
     /// The published copy, if that is a directory.
     copy: Option<PathBuf>,
     backups: Option<PathBuf>,
 }
 
-impl Places {
+impl LogPaths {
     /// Makes the directories, and refuses a layout that would publish or lose a secret.
     fn make(dir: &Path, arguments: &PublicArguments, undo: &mut Undo) -> Result<Self, Failure> {
         let node = undo.make_empty_dir(dir)?;
@@ -275,7 +275,7 @@ fn copy_secret(from: &Path, dir: &Path) -> io::Result<()> {
 }
 
 fn describe<const N: usize>(
-    made: &Made,
+    made: &NewLog,
     facts: [(&str, Option<String>); N],
     left_to_do: &[String],
 ) -> String {

@@ -59,7 +59,7 @@ pub(crate) struct RequestArguments {
 
 /// A written request, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Requested {
+struct WrittenRequest {
     /// The file with the request.
     #[serde(serialize_with = "jurat_text::names::serialize")]
     file: PathBuf,
@@ -115,14 +115,14 @@ pub(crate) fn show_request(
     RequestFile { federation, request, .. }: &RequestFile,
     output: Output,
 ) {
-    let requested = Requested {
+    let requested = WrittenRequest {
         file: path.into(),
         federation: federation.clone(),
         name: request.name.to_string(),
         fingerprint: fingerprint(&request.key),
     };
     output.result(&requested, || {
-        let (Requested { name, fingerprint, .. }, file) = (&requested, names::shown(path));
+        let (WrittenRequest { name, fingerprint, .. }, file) = (&requested, names::shown(path));
         let add = Command::new("jurat federation add-attestors").path(path, "REQUEST");
         format!(
             "{file}: {name} asks to attest for {federation}\n  fingerprint {fingerprint}\n\

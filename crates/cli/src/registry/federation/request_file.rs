@@ -21,7 +21,7 @@ pub(crate) struct RequestFile {
 }
 
 #[derive(Debug, Serialize, Deserialize)]
-struct Document {
+struct RequestDocument {
     /// The network's id, hex.
     network: String,
     federation: FederationId,
@@ -75,7 +75,7 @@ impl RequestFile {
         let lines = text.lines().map(|line| line.trim_start_matches(['>', ' ']));
         let joined: String = lines.flat_map(str::split_whitespace).collect();
         let mut documents = joined.match_indices("{\"").filter_map(|(start, _)| {
-            serde_json::Deserializer::from_str(&joined[start..]).into_iter::<Document>().next()?.ok()
+            serde_json::Deserializer::from_str(&joined[start..]).into_iter::<RequestDocument>().next()?.ok()
         });
         // An operation's file has the same fields for the requests in it.
         let has_remains = joined.contains("\"attestor\":") && !joined.contains("\"operation\":");
@@ -91,7 +91,7 @@ impl RequestFile {
         }
     }
 
-    fn of(Document { network, federation, request }: Document) -> Result<Self, String> {
+    fn of(RequestDocument { network, federation, request }: RequestDocument) -> Result<Self, String> {
         let altered = "the request's signature does not verify: ask for the file again";
         let network = NetworkId(network.parse().map_err(|_| altered)?);
         let request = request.verify(network, &federation).ok_or(altered)?;
@@ -104,7 +104,7 @@ impl RequestFile {
     }
 
     fn to_json(&self) -> Result<String, Failure> {
-        let document = Document {
+        let document = RequestDocument {
             network: self.network.to_string(),
             federation: self.federation.clone(),
             request: RequestLine::new(&self.request),

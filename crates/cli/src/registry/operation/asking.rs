@@ -114,7 +114,7 @@ impl Identity {
 
 /// An operation in a file, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Written {
+struct WrittenOperation {
     /// The file with the operation.
     #[serde(serialize_with = "jurat_text::names::serialize")]
     file: PathBuf,
@@ -400,7 +400,8 @@ file.key_names().describe(key),
     }
     let registry = client.cloned().map(OpenRegistry::Node);
     let obstacle = obstacle::of_file(path, file, registry.as_ref());
-    let written = Written { file: path.into(), identity: Identity::of(file), signed_by: file.signers() };
+    let written =
+        WrittenOperation { file: path.into(), identity: Identity::of(file), signed_by: file.signers() };
     output.result(&written, || {
         let (needs, names) = (needs(file, known.as_ref()), file.key_names());
         let mut text = file.describe();

@@ -38,7 +38,7 @@ pub(super) struct OperationFile {
 /// The format of the file.
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Document {
+struct OperationDocument {
     /// The network's id, hex.
     network: String,
     /// The federation that submits the operation.
@@ -103,7 +103,7 @@ impl OperationFile {
     }
 
     fn parse(json: &[u8]) -> Result<Self, String> {
-        let document: Document = serde_json::from_slice(json).map_err(|error| error.to_string())?;
+        let document: OperationDocument = serde_json::from_slice(json).map_err(|error| error.to_string())?;
         let network: Digest = document.network.parse().map_err(|error| format!("network: {error}"))?;
         let bytes = BASE64.decode(document.operation.as_bytes()).map_err(|error| error.to_string())?;
         let operation = Operation::decode(&bytes).map_err(|error| error.to_string())?;
@@ -118,7 +118,7 @@ impl OperationFile {
             signed.add_request(request).map_err(|error| error.to_string())?;
         }
         let file = Self { network: NetworkId(network), signed };
-        if document != Document::new(&file) {
+        if document != OperationDocument::new(&file) {
             return Err("its readable fields differ from what is signed".into());
         }
         let message = file.operation().message(file.network);
@@ -168,7 +168,7 @@ impl OperationFile {
     }
 
     fn to_json(&self) -> Result<String, Failure> {
-        Ok(serde_json::to_string_pretty(&Document::new(self)).map_err(Failure::internal)? + "\n")
+        Ok(serde_json::to_string_pretty(&OperationDocument::new(self)).map_err(Failure::internal)? + "\n")
     }
 
     /// Describes the operation in words, for people.
@@ -219,7 +219,7 @@ impl OperationFile {
     }
 }
 
-impl Document {
+impl OperationDocument {
     fn new(file: &OperationFile) -> Self {
         let operation = file.operation();
         let line = |signed: &OperationSignature| SignatureLine {
