@@ -54,7 +54,7 @@ const RULES: &[fn(&Repository) -> Vec<Finding>] = &[
     publishing::crates_can_be_found,
     publishing::readmes_work_outside_the_repository,
     crates::all_tests_are_built,
-    imports::shared_code_imports_no_command,
+    imports::commands_import_only_lower_folders,
     imports::rules_of_a_verdict_stand_alone,
     printed_commands::commands_are_built_from_words,
     figures::tables_match_the_records,

@@ -5,13 +5,27 @@ use super::{Finding, Repository};
 const COMMANDS: &str = "crates/cli/src";
 const VERIFY: &str = "crates/verify/src";
 
-/// No path in `shared` leads into a group of commands.
-pub(super) fn shared_code_imports_no_command(repository: &Repository) -> Vec<Finding> {
-    let groups = repository.folders(COMMANDS);
-    imports_of(repository, COMMANDS, "shared", |name| {
-        let is_command = name != "shared" && groups.contains(&name);
-        is_command.then(|| format!("shared code imports from `{name}`; move the item to `shared`"))
-    })
+/// The folders of the command line. Each imports only from those before it, so that there is no circle.
+const COMMAND_LAYERS: [&str; 7] = ["shared", "program", "mail", "registry", "files", "logs", "node"];
+
+pub(super) fn commands_import_only_lower_folders(repository: &Repository) -> Vec<Finding> {
+    let layer_of = |folder: &str| COMMAND_LAYERS.iter().position(|layer| *layer == folder);
+    let mut findings = Vec::new();
+    for folder in repository.folders(COMMANDS) {
+        if layer_of(folder).is_none() {
+            findings.push(Finding::new(
+                &format!("{COMMANDS}/{folder}"),
+                0,
+                "add it to COMMAND_LAYERS".to_owned(),
+            ));
+            continue;
+        }
+        findings.extend(imports_of(repository, COMMANDS, folder, |name| {
+            let is_higher = layer_of(name) > layer_of(folder);
+            is_higher.then(|| format!("`{folder}` imports from `{name}`; move the item to `shared`"))
+        }));
+    }
+    findings
 }
 
 /// The rules of a verdict use nothing else of their crate but its error, so they can be read and ported alone.
@@ -89,11 +103,20 @@ mod tests {
     fn an_import_of_a_command_is_found() {
         let count = |text: &str| {
             let files = [("crates/cli/src/node/run.rs", ""), ("crates/cli/src/shared/output.rs", text)];
-            shared_code_imports_no_command(&Repository::of(files)).len()
+            commands_import_only_lower_folders(&Repository::of(files)).len()
         };
         assert_eq!(count("use crate::{Failure, shared::{files, node}};"), 0);
         assert_eq!(count("use crate::{shared::{client, files},\n    node::run};"), 1);
         assert_eq!(count("crate::node::run::start(super::super::node::PORT)"), 2);
+    }
+
+    #[test]
+    fn a_circle_between_commands_is_found() {
+        let files = [
+            ("crates/cli/src/node/demo.rs", "use crate::files::keygen;"),
+            ("crates/cli/src/files/keygen.rs", "use crate::node::demo;"),
+        ];
+        assert_eq!(commands_import_only_lower_folders(&Repository::of(files)).len(), 1);
     }
 
     #[test]

@@ -180,7 +180,7 @@ impl Context {
             let has_url = remembered_by.map_or_else(|| pin.has_url_in(source), |own| std::ptr::eq(own, pin));
             match pin.history() {
                 Ok(history) => {
-                    pins.extend(history.map(|history| ReadablePin { place, pin, history, has_url }))
+                    pins.extend(history.map(|history| ReadablePin { place, pin, history, has_url }));
                 }
                 // A lost pin is not replaced on a node's word.
                 Err(failure) if has_url || place == 0 => {
