@@ -10,12 +10,13 @@ use std::{
 };
 
 /// The crates whose types appear in JSON for other programs.
-const CRATES: [&str; 8] = ["api", "bulletin", "cli", "gossip", "http", "server", "trust", "verify"];
+const CRATES: [&str; 9] =
+    ["api", "bulletin", "cli", "gossip", "http", "mail-node", "server", "trust", "verify"];
 
 static MODULES: LazyLock<Vec<Module>> = LazyLock::new(|| {
     let mut modules = Vec::new();
     for name in CRATES {
-        read_modules(&in_repository(&format!("crates/{name}/src")), name, &mut modules);
+        read_modules(&in_repository(&format!("crates/{name}/src")), &name.replace('-', "_"), &mut modules);
     }
     modules
 });
