@@ -44,7 +44,7 @@ fn a_final_act_needs_a_yes_and_a_wait_is_explained() {
 fn a_member_gives_up_its_voting_key_only_after_a_yes() {
     let council = Council::found();
     let Some(declined) = on_terminal(&council, "council rejoin council/node-1", "no") else { return };
-    assert!(declined.code == Some(1) && declined.stdout.contains("can't read"), "{declined:?}");
+    assert!(declined.code == Some(1) && declined.stdout.contains("can't be undone"), "{declined:?}");
     assert!(!council.members()[0].dir.join("data/journal").exists());
 
     on_terminal(&council, "council rejoin council/node-1 --yes", "no").unwrap().success();
