@@ -390,20 +390,11 @@ async function magazine(log) {
   await log.start();
   files["magazine.json"] = log.anchor;
   await log.found();
-  /** The paper's records at the sizes before those that end it. @type {Record<string, Answer>} */
-  const earlier = {};
-  async function keepRecord() {
-    const route = topicRoute(topics.federation("fed:paper"));
-    const answer = await get(log.url + route);
-    earlier[`${route}?size=${JSON.parse(answer).log_size}`] = answer;
-  }
   /** @param {string} name @param {string} [base] */
   async function keep(name, base) {
     const answers = await answersOf(log.url, Object.values(log.receipts), [await digest("indexed-photo\n")]);
-    // Older nodes prove only the last record, so readers ask them for each earlier one.
-    const route = topicRoute(topics.federation("fed:paper"));
-    answers[route] = JSON.stringify({ ...JSON.parse(answers[route]), before: undefined });
-    keepSource(name, { ...answers, ...earlier }, base);
+    keepSource(name, answers, base);
+    return answers;
   }
 
   log.manifest("embargo", "--private --key desk.key", { "photo.jpg": "embargoed" });
@@ -423,22 +414,19 @@ async function magazine(log) {
   await log.erase([]);
   const decide = (/** @type {string} */ action) =>
     log.submit(`proposal create ${action} --description order --team board --key board.key --as fed:lab --key log`);
-  await keepRecord();
   decide("--suspend fed:paper");
   await log.say("while-suspended", "desk");
   await keep("suspended");
   decide("--reinstate fed:paper");
   await keep("magazine");
-  await keepRecord();
   decide("--suspend fed:paper");
   await log.say("suspended-again", "desk");
-  await keepRecord();
   log.administer("dissolve");
   await log.say("once-dissolved", "desk");
   await log.retract("recanted.finding", "desk");
-  await keep("dissolved");
-  const [, active, suspended] = Object.keys(earlier);
-  keepSource("skips-record", { [suspended]: earlier[active] }, "dissolved");
+  const route = topicRoute(topics.federation("fed:paper"));
+  const ended = JSON.parse((await keep("dissolved"))[route]);
+  keepSource("skips-record", { [route]: JSON.stringify({ ...ended, before: ended.before.slice(1) }) }, "dissolved");
 
   log.run(`log withhold log ${held} --reason order`);
   await keep("holds-back", "dissolved");

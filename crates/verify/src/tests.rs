@@ -291,15 +291,16 @@ fn another_authors_later_caption_is_shown_beside_the_first() {
 #[test]
 fn the_end_of_a_federation_needs_the_record_before_it() {
     let mut story = Story::of(&[Enrol(Ana), Vouch(Ana)]);
-    let topics = [Topic::Federation(paper())];
-    let mut earlier = Files::default();
-    story.log.answer(&mut earlier, Vec::new(), &topics);
     assert!(story.administer(Act::Dissolve, &[Admin.key()]));
-    assert_eq!(story.at_node().doubt(), Some(Doubt::KeyUnproven));
+    assert_eq!(story.at_node().outcome(), Outcome::Trusted);
 
-    let mut node = story.node(None);
-    node.0.extend(earlier.0);
-    assert_eq!(story.verdict(node, false, Duration::ZERO).outcome(), Outcome::Trusted);
+    let subject = jurat_council::standing::standing_subject(&Topic::Federation(paper()));
+    let route = format!("api/v1/subjects/{subject}/proof?size={}", story.log.entries.len());
+    let node = story.node(None);
+    let mut answer: serde_json::Value = serde_json::from_slice(&node.0[&route]).unwrap();
+    answer["before"] = serde_json::json!([]);
+    let verdict = story.verdict(node.with(&route, &answer), false, Duration::ZERO);
+    assert_eq!(verdict.doubt(), Some(Doubt::KeyUnproven));
 }
 
 #[test]

@@ -35,8 +35,6 @@ const MAX_ROTATIONS = 16;
 const MAX_FAILURES = 16;
 /** Maximum number of a federation's earlier records that are read to find its end. */
 const MAX_EARLIER = 16;
-/** Maximum number of entries that are searched for the start of a record's batch. */
-const MAX_BATCH = 4096;
 
 export const topics = {
   start: Uint8Array.of(START),
@@ -120,29 +118,10 @@ export class Records {
     const topic = topics.federation(id);
     let later = last;
     for (let read = 0; read < MAX_EARLIER && later.earlier; read += 1) {
-      const record = last.before
-        ? this.proven(last.before[read], topic, later.earlier)
-        : await this.before(topic, later);
+      const record = this.proven(last.before?.[read], topic, later.earlier);
       if (!record?.body) break;
       if (readFederation(id, record.body).status === "active") return later.index;
       later = record;
-    }
-    return null;
-  }
-
-  /**
-   * Returns the record before another, from a node that proves only the last record at a certified size. It is asked
-   * about the log without the later record's batch, which begins with an ordered time.
-   * @param {Uint8Array} topic
-   * @param {Last} later
-   */
-  async before(topic, later) {
-    for (let size = later.index - 1; size > Math.max(0, later.index - MAX_BATCH); size -= 1) {
-      if (!equal((await this.tiles.entry(BigInt(size))).subarray(0, 2), [1, 5])) continue;
-      const answer = await this.source.json(`api/v1/subjects/${subjectOf(topic)}/proof?size=${size}`);
-      const record = later.earlier && readLast(answer.last, topic, later.earlier);
-      if (record) await this.tiles.prove(BigInt(record.index), record.entry);
-      return record;
     }
     return null;
   }

@@ -70,11 +70,6 @@ def rotated(signer: Signer, index: int) -> Entry:
     return record(key_topic(signer), holder + term + b"\0" + revocation + bytes(2))
 
 
-def ordered_time(sequence: int) -> Entry:
-    """Returns the entry with which a batch of records begins."""
-    return Entry(b"\1\5" + number(sequence) + number(1))
-
-
 def log(*entries: Entry) -> list[Entry]:
     def placed(index: int, entry: Entry) -> Entry:
         is_record = entry.data.startswith(b"\1\7")

@@ -19,7 +19,6 @@ from node import (
     key_record,
     key_topic,
     log,
-    ordered_time,
     proof_route,
     receipt_route,
     rotated,
@@ -154,28 +153,12 @@ def endings() -> Iterator[Lie]:
         ("a federation's records without its first end", [active]),
         ("a federation's end with the bytes of an active record", [ended | {"entry": active["entry"]}]),
         ("a federation's records without an active one", [ended]),
+        ("a federation's last record alone", None),
     ):
         yield Lie(name, honest, asked(node.with_proof(subject, before=earlier), KEY_UNPROVEN))
     misfiled = replace(federation_record(name="fed:rival"), subjects=(subject,))
     lie = node_of(*ENROLLED, suspended, BY_ANA, misfiled, dissolved)
     yield Lie("another federation's record among this one's", honest, asked(lie, KEY_UNPROVEN))
-
-    # A node of an earlier release sends only the last record, and is asked about the log before that record's batch.
-    node = node_of(*ENROLLED, ordered_time(1), suspended, BY_ANA, ordered_time(2), dissolved)
-    active, ended = node.proven([1]), node.proven([1, 4])
-    older = node.with_proof(subject, before=None).serving(
-        f"{proof_route(subject)}?size=3", node.answer(subject, last=active)
-    )
-
-    def at_size_6(last: object) -> Node:
-        return older.serving(f"{proof_route(subject)}?size=6", node.answer(subject, last=last))
-
-    honest = asked(at_size_6(ended), UNKNOWN_SIGNER)
-    yield Lie("an older node skips a federation's first end", honest, asked(at_size_6(active), KEY_UNPROVEN))
-    lie = at_size_6(ended | {"entry": active["entry"]})
-    yield Lie("an older node gives an end the bytes of an active record", honest, asked(lie, KEY_UNPROVEN))
-    lie = node_of(*ENROLLED, suspended, BY_ANA, dissolved).with_proof(subject, before=None)
-    yield Lie("an older node's records without the start of a batch", honest, asked(lie, KEY_UNPROVEN))
 
 
 def dates() -> Iterator[Lie]:

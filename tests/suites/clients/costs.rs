@@ -212,21 +212,16 @@ fn the_end_of_a_federation_takes_no_proof_at_an_earlier_size() {
     scene.run("desk", "federation dissolve --as fed:paper --key admin.key --yes").success();
     scene.attest("desk", "after").success();
 
-    let [current, older] = [Conduct::Honest, Conduct::Omitting("before")].map(|conduct| {
-        let front = Front::start(scene.http(FOUNDER), conduct);
-        scene.pin("reader", &[&front.url]);
-        scene.assert_outcomes(
-            "reader",
-            "before after --online --federation fed:paper",
-            &["trusted", "unknown-signer"],
-        );
-        front
-            .questions()
-            .iter()
-            .filter_map(|path| Some(path.split_once("size=")?.1.to_owned()))
-            .collect::<BTreeSet<_>>()
-    });
-    assert_eq!([current.len(), older.len()], [1, 2]);
+    let front = Front::start(scene.http(FOUNDER), Conduct::Honest);
+    scene.pin("reader", &[&front.url]);
+    scene.assert_outcomes(
+        "reader",
+        "before after --online --federation fed:paper",
+        &["trusted", "unknown-signer"],
+    );
+    let questions = front.questions();
+    let sizes: BTreeSet<_> = questions.iter().filter_map(|path| Some(path.split_once("size=")?.1)).collect();
+    assert_eq!(sizes.len(), 1);
 }
 
 #[test]

@@ -30,8 +30,6 @@ pub(super) enum Conduct {
     FalteringAt(&'static str),
     /// It shows its history and checkpoint in a poll, and serves the log of this other node afterwards.
     Swapping(Http),
-    /// It leaves this field out of its proofs, as a node of an earlier release does.
-    Omitting(&'static str),
     /// It shows the checkpoint of this other node when it is first asked for one.
     Lagging(Http),
     /// It has this other node answer all but submissions.
@@ -135,11 +133,6 @@ fn serve(
         Conduct::Altering(part) if path.contains(part) => answer.body[3] ^= 1,
         Conduct::Hiding if path.contains("?subject=") => {
             answer = node.get(&format!("/api/v1/attestations?subject={:064}", 0))?;
-        }
-        Conduct::Omitting(field) if path.contains("/proof") => {
-            let mut proof = answer.json();
-            proof.as_object_mut().unwrap().remove(field);
-            answer.body = proof.to_string().into();
         }
         Conduct::Boasting if path.starts_with("/checkpoint") => {
             answer.body = answer.text().replacen('\n', "\n9", 1).into();

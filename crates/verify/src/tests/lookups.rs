@@ -3,9 +3,7 @@
 use std::sync::Arc;
 
 use jurat_council::standing::standing_subject;
-use jurat_log::{
-    Checkpoint, Entry, Note, NoteText, Receipt, SubjectEntries, TILE_WIDTH, UnixSeconds, leaf_hash,
-};
+use jurat_log::{Checkpoint, Entry, Note, NoteText, Receipt, TILE_WIDTH, UnixSeconds, leaf_hash};
 use serde_json::json;
 
 use super::{
@@ -26,7 +24,6 @@ use crate::{
     },
     source::{
         lookup::{Cache, EntryList, EntrySource, Lookup, Node, Prover, Shortfall},
-        tiles::{OpenedLog, Tiles},
         view::View,
     },
 };
@@ -522,42 +519,26 @@ fn a_proof_without_a_checkpoint_gives_no_date() {
 }
 
 #[test]
-fn an_older_node_adds_no_earlier_record_that_it_cannot_prove() {
+fn a_node_adds_no_earlier_record_that_it_cannot_prove() {
     let mut story = Story::of(&[Enrol(Ana)]);
-    let (topic, mut earlier) = (Topic::Federation(paper()), Files::default());
-    let subject = standing_subject(&topic);
-    story.log.answer(&mut earlier, Vec::new(), &[topic]);
-    let route = |story: &Story| format!("api/v1/subjects/{subject}/proof?size={}", story.log.entries.len());
-    let active = route(&story);
     assert!(story.administer(Act::Dissolve, &[Admin.key()]));
-    let (mut node, ended) = (story.node(None), route(&story));
-    node.0.extend(earlier.0);
+    let (node, subject) = (story.node(None), standing_subject(&Topic::Federation(paper())));
+    let route = format!("api/v1/subjects/{subject}/proof?size={}", story.log.entries.len());
+    let log = asked(node.clone(), &story.anchor()).unwrap().log;
+    let records_before =
+        |node: Files| Prover::new(Node::new(Arc::new(node)), &log).ask(&subject).unwrap().before.len();
 
-    // The node changes its responses after the log was opened.
-    let records_before = |later: Files| {
-        let (later, opened) = (Arc::new(later), asked(node.clone(), &story.anchor()).unwrap().log);
-        let log = OpenedLog { source: Tiles::new(later.clone()), ..opened };
-        Prover::new(Node::new(later), &log).ask(&subject).unwrap().before.len()
-    };
-    let changed = |route: &str, field: &str, value| {
-        let mut answer: serde_json::Value = serde_json::from_slice(&node.0[route]).unwrap();
-        *answer.pointer_mut(field).unwrap() = value;
-        node.with(route, &answer)
-    };
     assert_eq!(records_before(node.clone()), 1);
-    for (fault, later) in [
-        (
-            "no predecessor",
-            changed(&ended, "/last/earlier", json!(SubjectEntries::chain(None, &[]).to_string())),
-        ),
-        ("no tile", node.without("tile/0/")),
-        ("no bundle", node.without("tile/entries/")),
-        ("no proof", node.without(&active)),
-        ("no record", changed(&active, "/last", json!(null))),
-        ("no index", changed(&active, "/last/index", json!(u64::MAX))),
-        ("an index beyond the log", changed(&active, "/last/index", json!(story.log.entries.len()))),
+    for (field, value) in [
+        ("/before", json!([])),
+        ("/before/0/entry", json!(null)),
+        ("/before/0/hashes", json!([])),
+        ("/before/0/index", json!(u64::MAX)),
+        ("/before/0/index", json!(story.log.entries.len())),
     ] {
-        assert_eq!(records_before(later), 0, "{fault}");
+        let mut answer: serde_json::Value = serde_json::from_slice(&node.0[&route]).unwrap();
+        *answer.pointer_mut(field).unwrap() = value;
+        assert_eq!(records_before(node.with(&route, &answer)), 0, "{field}");
     }
 }
 

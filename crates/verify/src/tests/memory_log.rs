@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, convert::Infallible, sync::Arc};
 use data_encoding::BASE64;
 use jurat_council::{
     CouncilHistory, Genesis, Member, MemberName, judge_attestation, judge_evidence,
-    standing::{Recorder, standing_subject},
+    standing::{Recorder, standing_in, standing_subject},
 };
 use jurat_crypto::{Digest, KeyUse, Seed, SigningKey};
 use jurat_log::{
@@ -275,6 +275,7 @@ impl MemoryLog {
             let mut answer = json!({ "sha256": "", "log_size": 0, "entries": 0, "proof": proof });
             if StandingEntry::reserves(&subject) {
                 answer["last"] = self.last_of(indexes);
+                answer["before"] = self.before_end(indexes);
                 answer["registry"] = BASE64.encode(&self.registry.digest_input()).into();
             } else {
                 files.add_list(&subject, indexes);
@@ -289,6 +290,15 @@ impl MemoryLog {
         let proof = proof.with_checkpoint(&self.notes.last().unwrap().1).to_string();
         let answer = json!({ "sha256": "", "log_size": 0, "entries": 0, "proof": proof });
         Files([(format!("api/v1/subjects/{subject}/proof"), answer.to_string().into())].into())
+    }
+
+    /// Proves the records before the last one, going backwards while they say that a federation has ended.
+    fn before_end(&self, indexes: &[LeafIndex]) -> Value {
+        let has_ended = |place: &usize| {
+            let entry = &self.entries[usize::try_from(indexes[*place].value()).unwrap()];
+            standing_in(entry).is_some_and(|record| record.has_ended())
+        };
+        (1..indexes.len()).rev().take_while(has_ended).map(|place| self.last_of(&indexes[..place])).collect()
     }
 
     /// Proves the last of these entries.

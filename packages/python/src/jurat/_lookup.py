@@ -125,7 +125,7 @@ class Lookup:
         # An ended epoch's quorum can sign the true tree at the change with a false subject map.
         signed = (checkpoint.root, tuple(checkpoint.extensions))
         if signed not in self._last_records:
-            self._last_records = {signed: Records(self.source, checkpoint, self.tiles(checkpoint))}
+            self._last_records = {signed: Records(self.source, checkpoint)}
         return self._last_records[signed]
 
 

@@ -12,7 +12,6 @@ from ._receipt import is_included
 from ._source import Source, unusable
 from ._subject_map import chain_of, read_proof
 from ._text import Failure, from_base64, parse_hex_hash, sha256, to_base64
-from ._tiles import Tiles
 from ._time import format_milliseconds, is_before
 
 START, FEDERATION, KEY = b"\x00", b"\x01", b"\x02"
@@ -28,8 +27,6 @@ MAX_ROTATIONS = 16
 MAX_FAILURES = 16
 # Maximum number of a federation's earlier records that are read to find its end.
 MAX_EARLIER = 16
-# Maximum number of entries that are searched for the start of a record's batch.
-MAX_BATCH = 4096
 Value = TypeVar("Value")
 
 
@@ -41,8 +38,8 @@ class _Last:
     are_fifth: bool = False
     earlier: bytes = b""
     """The chain over the entries before it."""
-    before: tuple[object, ...] | None = None
-    """Those entries, unchecked and the latest first, if the answer has them."""
+    before: tuple[object, ...] = ()
+    """Those entries, unchecked and the latest first."""
 
 
 class _KeyRecord:
@@ -90,12 +87,11 @@ def _read_federation(id: str, body: bytes) -> Voucher:
 class Records:
     """The records of a log at one certified checkpoint."""
 
-    def __init__(self, source: Source, checkpoint: Checkpoint, tiles: Tiles) -> None:
+    def __init__(self, source: Source, checkpoint: Checkpoint) -> None:
         self._source = source
         self._checkpoint = checkpoint
         self._known: dict[bytes, _Last | None] = {}
         self.failures = 0
-        self._tiles = tiles
         self._ends: dict[str, int | None] = {}
 
     @property
@@ -164,28 +160,14 @@ class Records:
 
     def _find_end(self, id: str, later: _Last) -> int | None:
         topic = FEDERATION + prefixed(id)
-        items = later.before
-        for read in range(MAX_EARLIER if items is None else len(items)):
-            record = self._before(topic, later) if items is None else self._proven(items[read], topic, later.earlier)
+        for item in later.before:
+            record = self._proven(item, topic, later.earlier)
             if not record.body:
                 break
             if _read_federation(id, record.body).status == "active":
                 return later.index
             later = record
         return None
-
-    def _before(self, topic: bytes, later: _Last) -> _Last:
-        """The record before another, from a node that proves only the last record at a certified size.
-
-        It is asked about the log without the later record's batch, which begins with an ordered time.
-        """
-        for size in range(later.index - 1, max(0, later.index - MAX_BATCH), -1):
-            if self._tiles.entry(size).startswith(b"\x01\x05"):
-                answer = self._source.json(f"api/v1/subjects/{_subject_of(topic)}/proof?size={size}")
-                record, entry = self._read_last(answer.get("last"), topic, later.earlier)
-                self._tiles.prove(record.index, entry)
-                return record
-        raise unusable("the record's batch has no start")
 
     def _key(self, key: bytes, start: _Last) -> _KeyRecord | None:
         last = self._last(KEY + key)
