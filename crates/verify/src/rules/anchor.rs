@@ -268,7 +268,7 @@ impl Anchor {
     pub fn extend(&mut self, offered: CouncilHistory) -> Result<(), Failure> {
         let Some(known) = self.history() else { return Ok(()) };
         if offered.genesis().network() != known.genesis().network() {
-            return Err(Failure::Rejected("it belongs to another network than your council".into()));
+            return Err(Failure::CheckFailed("it belongs to another network than your council".into()));
         }
         if let Some(epoch) = first_conflict(known, &offered) {
             return Err(Failure::Fork(format!(
