@@ -94,7 +94,7 @@ fn an_admin_finishes_a_retraction_and_spares_a_size_that_was_dropped() {
     desk.run("withdraw first.jurat --reason wrong --key day.key").success();
 
     let day = desk.attester_with("day.key");
-    assert!(matches!(day.retract(desk.at("a.png"), "staged"), Err(Failure::Rejected(_))));
+    assert!(matches!(day.retract(desk.at("a.png"), "staged"), Err(Failure::StillTrusted(_))));
     assert_eq!(desk.outcome("a-s.png --online"), "trusted");
     desk.refuses("withdraw a.png --colleagues --reason staged --key lab", 1, "a former size");
     assert_eq!(desk.outcome("a-s.png --online"), "withdrawn");

@@ -21,7 +21,7 @@ fn renew(council: &Council, name: &str, port: u16, takes_calls: bool, third_sign
         council,
         &format!("council replace new-{name} --member {name} --name {name} -c {source} {places}"),
     );
-    assert!(made.success().stderr.contains("have readers and mirrors upgrade"), "{made:?}");
+    assert!(made.success().stdout.contains("gets NEW KEYS"), "{made:?}");
     assert!(!made.stderr.contains("admission"), "new keys keep the seat: {made:?}");
 
     let dir = council.dir().join(format!("new-{name}"));
