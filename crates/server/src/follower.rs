@@ -216,17 +216,9 @@ pub(crate) async fn run_follower(
         .inspect_err(|reason| last_stop::record(&config, reason, last_stop::Suspect::Unknown))
 }
 
-/// Checks a follower's files without starting it. Returns the origin of the followed log.
-pub fn check_follower(config: &Config) -> Result<String, RunError> {
-    check_files(config, None)
-}
-
-/// Like [`check_follower`], and also checks that the data directory belongs to the node with this seed.
-pub fn check_follower_with_key(config: &Config, seed: &Seed) -> Result<String, RunError> {
-    check_files(config, Some(seed))
-}
-
-fn check_files(config: &Config, seed: Option<&Seed>) -> Result<String, RunError> {
+/// Checks a follower's files without starting it, and that its data belongs to the node with this seed. Returns the origin of
+/// the followed log.
+pub fn check_follower(config: &Config, seed: &Seed) -> Result<String, RunError> {
     jurat_config::Restored::check(config)?;
     config.check_private()?;
     let outgoing = Outgoing::new(&config.outgoing.of_client(), config.mirror.timeout())?;
@@ -236,10 +228,8 @@ fn check_files(config: &Config, seed: Option<&Seed>) -> Result<String, RunError>
     let log = followed(config, &mirrors)?;
     Rules::new(&log, &mirrors).map_err(RunError::Stopped)?;
     let network = network_of(log.origin());
-    if let Some(seed) = seed {
-        let own = own_key(config, log.origin(), seed)?;
-        DataDir::check_owner(&StdFs, &config.data, network, &own).map_err(|error| unusable(config, error))?;
-    }
+    let own = own_key(config, log.origin(), seed)?;
+    DataDir::check_owner(&StdFs, &config.data, network, &own).map_err(|error| unusable(config, error))?;
     match DataDir::open_existing(Arc::new(ScratchFs::default()), &config.data, network) {
         Ok(None) | Err(DataDirError::InUse { .. }) => {}
         Ok(Some(dir)) => drop(open_log(&dir, || ())?),

@@ -24,7 +24,7 @@ mod witness;
 pub use addresses::addresses_of_members;
 pub use check::check;
 pub use error::RunError;
-pub use follower::{check_follower, check_follower_with_key};
+pub use follower::check_follower;
 pub use http::metrics::DROPPED_LOG_LINES;
 pub use invitations::CallOff;
 use jurat_client::outgoing::Outgoing;

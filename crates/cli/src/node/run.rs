@@ -123,7 +123,7 @@ fn locked(error: &RunError, dir: &Path) -> Failure {
 fn check_role(config: &Config, role: &Role, dir: &Path) -> Result<String, Failure> {
     match role {
         Role::Follower(seed) => {
-            let log = jurat_server::check_follower_with_key(config, seed).map_err(Failure::local)?;
+            let log = jurat_server::check_follower(config, seed).map_err(Failure::local)?;
             Ok(format!("; follows {log}"))
         }
         Role::Member(files) => match check(config, files, dir)? {

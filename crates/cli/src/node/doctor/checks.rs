@@ -116,9 +116,8 @@ fn configuration(config: &Config, passphrase: Option<&[u8]>, runs: bool) -> Find
     }
     let found = if config.follow.is_some() {
         let seed = config.read_seed(passphrase).map_err(|error| error.to_string());
-        let log = seed.and_then(|seed| {
-            jurat_server::check_follower_with_key(config, &seed).map_err(|error| error.to_string())
-        });
+        let log = seed
+            .and_then(|seed| jurat_server::check_follower(config, &seed).map_err(|error| error.to_string()));
         log.map(|log| format!("{} follows the log {log}", config.name))
     } else {
         let files = config.read_files(passphrase).map_err(|error| error.to_string());
