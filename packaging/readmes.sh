@@ -44,6 +44,8 @@ for crate; do
         start { code = code $0 "\n" }
         $0 == "```rust" { start = NR; code = "" }
     ' "crates/$crate/README.md"
+    # A package needs a program.
+    [ -n "$(ls "$package/src/bin")" ] || rm -r "$package"
 done
 
 cd "$out"
