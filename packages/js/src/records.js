@@ -197,7 +197,7 @@ export class Records {
  * @param {Uint8Array} topic
  * @param {Uint8Array} chain
  */
-function readLast(item, topic, chain) {
+export function readLast(item, topic, chain) {
   const last = fieldsOf(item);
   const [index, earlier] = [last.index, parseHexHash(last.earlier)];
   if (typeof index !== "number" || !Number.isSafeInteger(index) || index < 0 || !earlier) return null;

@@ -4,12 +4,12 @@
 import { equal, parseHexHash } from "../../js/src/bytes.js";
 import { reportOf } from "../../js/src/failure.js";
 import { Reader } from "../../js/src/reader.js";
-import { readKey, topics } from "../../js/src/records.js";
+import { readKey, readLast, subjectOf, topics } from "../../js/src/records.js";
 import { formatMilliseconds } from "../../js/src/time.js";
 
 /** @import { Standing } from "jurat" */
 /** @import { Ruling } from "../../js/src/inquiry.js" */
-/** @import { Records } from "../../js/src/records.js" */
+/** @import { Last, Records } from "../../js/src/records.js" */
 /** @import { Tiles } from "../../js/src/tiles.js" */
 /** @typedef {{ time: string, wasRotated: boolean }} Revocation */
 
@@ -51,27 +51,42 @@ async function findRevocation({ key, revoked_by: revoker }, records) {
     const record = readKey(last.body);
     // If both the key and its federation have revoked it, the last record may be that of the overruled claim.
     if (record.own !== null && record.theirs !== null) {
-      const earlier = await records.before(topic, last);
+      const earlier = await recordBefore(topic, last, records);
       if (!earlier?.body) return null;
       if (readKey(earlier.body)[claim] === record[claim]) {
         last = earlier;
         continue;
       }
     }
-    const time = await timeOfBatch(last.index, records.tiles);
-    return time ? { time, wasRotated: record.replacedBy !== null } : null;
+    const start = await startOfBatch(last.index, records.tiles);
+    return start && { time: start.time, wasRotated: record.replacedBy !== null };
   }
   return null;
 }
 
+/**
+ * A node proves only a key's last record, so it is asked about the log without the later record's batch.
+ * @param {Uint8Array} topic
+ * @param {Last} later
+ * @param {Records} records
+ */
+async function recordBefore(topic, later, { source, tiles }) {
+  const start = await startOfBatch(later.index, tiles);
+  if (!start || !later.earlier) return null;
+  const answer = await source.json(`api/v1/subjects/${subjectOf(topic)}/proof?size=${start.index}`);
+  const record = readLast(answer.last, topic, later.earlier);
+  if (record) await tiles.prove(BigInt(record.index), record.entry);
+  return record;
+}
+
 /** A batch that has a record begins with its ordered time. @param {number} index @param {Tiles} tiles */
-async function timeOfBatch(index, tiles) {
+async function startOfBatch(index, tiles) {
   for (let at = index - 1; at >= Math.max(0, index - MAX_BATCH); at -= 1) {
     const entry = await tiles.entry(BigInt(at));
     // Each entry is proven, or a node could hide the start and so backdate the revocation.
     await tiles.prove(BigInt(at), entry);
     if (equal(entry.subarray(0, 2), [1, 5]))
-      return formatMilliseconds(new Reader(entry.subarray(10), "registry").u64());
+      return { index: at, time: formatMilliseconds(new Reader(entry.subarray(10), "registry").u64()) };
   }
   return null;
 }
