@@ -3,9 +3,7 @@
 //! Signed or hashed texts have exactly one spelling, and their parsers are strict. Programs that open a
 //! user's file read it through this module, so that a changed line end doesn't make the file invalid.
 
-use alloc::{borrow::Cow, vec::Vec};
-
-use encoding_rs::{Encoding, UTF_8};
+use alloc::{borrow::Cow, string::String, vec::Vec};
 
 const MARK: char = '\u{feff}';
 
@@ -26,25 +24,22 @@ pub enum EncodingError {
 
 /// Decodes UTF-8, or UTF-16 with a byte-order mark. The mark is removed.
 pub fn decode_text(bytes: &[u8]) -> Result<Cow<'_, str>, EncodingError> {
-    let (encoding, mark) = Encoding::for_bom(bytes).unwrap_or((UTF_8, 0));
-    if mark == 0 && matches!(bytes, [0, _, ..] | [_, 0, ..]) {
-        return Err(EncodingError::Unmarked);
-    }
-    let bytes = &bytes[mark..];
-    match encoding.decode_without_bom_handling_and_without_replacement(bytes) {
-        // A tool that adds a mark may find one there already.
-        Some(Cow::Borrowed(text)) => Ok(text.trim_start_matches(MARK).into()),
-        // UTF-32 begins with the same mark, and reads as UTF-16 with zeros.
-        Some(Cow::Owned(mut text)) if !text.contains('\0') => {
-            text.drain(..text.len() - text.trim_start_matches(MARK).len());
-            Ok(text.into())
+    let text = match bytes {
+        [0xff, 0xfe, rest @ ..] => String::from_utf16le(rest),
+        [0xfe, 0xff, rest @ ..] => String::from_utf16be(rest),
+        [0, _, ..] | [_, 0, ..] => return Err(EncodingError::Unmarked),
+        _ => {
+            let line_at = |end: usize| bytes[..end].split(|byte| *byte == b'\n').count();
+            let text =
+                str::from_utf8(bytes).map_err(|error| EncodingError::Utf8(line_at(error.valid_up_to())))?;
+            // A tool that adds a mark may find one there already.
+            return Ok(text.trim_start_matches(MARK).into());
         }
-        None if encoding == UTF_8 => {
-            let valid = &bytes[..Encoding::utf8_valid_up_to(bytes)];
-            Err(EncodingError::Utf8(valid.split(|byte| *byte == b'\n').count()))
-        }
-        _ => Err(EncodingError::Utf16),
-    }
+    };
+    // UTF-32 begins with the same mark, and reads as UTF-16 with zeros.
+    let mut text = text.ok().filter(|text| !text.contains('\0')).ok_or(EncodingError::Utf16)?;
+    text.drain(..text.len() - text.trim_start_matches(MARK).len());
+    Ok(text.into())
 }
 
 /// Refuses UTF-16 that [`decode_text`] can't read, for formats that may have bytes other than UTF-8.
@@ -103,7 +98,7 @@ fn trim_end(line: &[u8]) -> &[u8] {
 
 #[cfg(test)]
 mod tests {
-    use alloc::{borrow::ToOwned, string::String};
+    use alloc::borrow::ToOwned;
 
     use proptest::prelude::*;
 
