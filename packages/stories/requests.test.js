@@ -111,8 +111,13 @@ for (const [language, client] of Object.entries(clients)) {
         const answer = JSON.parse(body);
         return JSON.stringify(answer.before ? { ...answer, before: change(answer.before, answer.last) } : answer);
       });
-    assert.equal(await verify(await changed(() => undefined)), "trusted");
-    const lies = [() => [], (_, last) => [last], ([first]) => [{ ...first, hashes: first.hashes.toReversed() }]];
+    assert.equal(await verify(await changed((before) => before)), "trusted");
+    const lies = [
+      () => undefined,
+      () => [],
+      (_, last) => [last],
+      ([first]) => [{ ...first, hashes: first.hashes.toReversed() }],
+    ];
     for (const lie of lies) assert.equal(await verify(await changed(lie)), "unchecked", String(lie));
   });
 
