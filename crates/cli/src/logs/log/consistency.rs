@@ -22,7 +22,7 @@ use crate::{
 /// Check that a log still has everything under a checkpoint that you kept
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Example: jurat log consistency --kept report.pdf.jurat --log http://127.0.0.1:8100 --policy council.policy\n\
+    after_help = "Example: jurat log consistency --kept report.pdf.jurat --log mirror/log --policy council.policy\n\
     Prints both roots and the verified proof (RFC 6962, section 2.1.2)."
 )]
 pub(crate) struct Arguments {
