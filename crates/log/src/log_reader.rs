@@ -30,7 +30,7 @@ pub trait Fetch {
     fn fetch(&mut self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, Self::Error>;
 }
 
-/// What a bundle has at one index of the log.
+/// The item of a bundle at one index of the log.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum BundleItem {
     /// The entry, whose hash is in the tree. In a Jurat log, [`Entry::decode`](crate::Entry::decode) reads it.

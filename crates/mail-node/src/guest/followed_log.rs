@@ -1,4 +1,4 @@
-//! What a guest needs from the follower that it is a part of.
+//! A guest's access to the follower in which it runs.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! What a rejoin tells the operator before it changes anything, and the consent that it needs.
+//! The warnings and confirmations that come before a rejoin changes anything.
 
 use jurat_backup::{Operator, ReadFailure, Restoration, SoloNode};
 use jurat_config::{Config, Restored};
