@@ -19,7 +19,7 @@ use std::{
 
 use clap::{
     CommandFactory, FromArgMatches, Parser, Subcommand,
-    error::{ContextKind, ContextValue, ErrorKind},
+    error::{ContextKind, ContextValue},
 };
 use jurat_verify::Failure;
 
@@ -162,7 +162,7 @@ pub fn main() -> ExitCode {
         Command::Registry(command) => registry::registry::run(context, command, output),
         Command::Operation(command) => registry::operation::run(context, command, output),
         Command::Topic(command) => mail::topic::run(context, command, output),
-        Command::Dm(command) => mail::dm::run(command, output),
+        Command::Dm(command) => mail::dm::run(context, command, output),
         Command::Gate(command) => mail::gate::run(command, output),
         Command::Completions(arguments) => {
             program::completions::run(arguments, output);
@@ -192,32 +192,24 @@ pub fn main() -> ExitCode {
     }
 }
 
-/// Reads the typed arguments, and adds the defaults of the environment and the user.
+/// Parses the typed arguments, and then resolves the defaults of the environment and the user.
 fn read_arguments() -> Result<(Arguments, clap::ArgMatches, Context), clap::Error> {
-    let command = without_empty_variables(command());
-    let mut typed = Typed::new(&command, std::env::args_os().collect());
+    let mut command = without_empty_variables(command());
+    let mut words: Vec<_> = std::env::args_os().collect();
     if cfg!(windows) {
-        typed.words = shared::wildcards::expand(typed.command, typed.words);
+        words = shared::wildcards::expand(shared::wildcards::named_command(&command, &words), words);
     }
+    let matches = command.try_get_matches_from_mut(&words)?;
+    let typed = Typed::new(&command, &matches);
     let defaults = Defaults::read_for(&typed)?;
 
     network::check_passwords(&typed, &defaults)?;
-    network::use_typed_proxy(&typed)?;
-    network::use_remembered_proxies(&typed, &defaults);
-    let invocation = defaults.complete(&mut typed);
-    let words = typed.words;
-    let is_first_use = typed.path == "attest" && defaults.council.is_none();
-    let matches = command.try_get_matches_from(words).map_err(|mut error| {
-        if is_first_use && error.kind() == ErrorKind::MissingRequiredArgument {
-            let tip = "'jurat use URL' remembers a council and its node, and 'jurat use --key FILE' your key";
-            error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
-        }
-        error
-    })?;
     network::use_proxy(&matches)?;
-    let known = network::other_nodes(&matches, &defaults, &invocation);
+    network::use_remembered_proxies(&typed, &defaults);
     confirmation::use_flag(&matches);
 
+    let invocation = defaults.resolve(&typed, &words);
+    let known = network::other_nodes(&typed, &defaults, &invocation);
     Ok((Arguments::from_arg_matches(&matches)?, matches, Context::new(defaults, invocation, known)))
 }
 

@@ -22,6 +22,7 @@ use crate::{
     shared::{
         confirmation::{can_ask, confirm},
         context::{Context, TIMEOUT},
+        defaults::TypedNode,
         files,
         keys::{passphrase::PassphraseArguments, public_key::PublicKey, signer},
         output::Output,
@@ -99,12 +100,12 @@ pub(crate) struct Arguments {
     refuse_changed: bool,
     /// The attestor's key file, the public half of a key in ssh-agent, or a node's directory; with --dsse the signer's
     /// vkey, if the envelope's keyid is not a vkey
-    #[arg(short = 'k', long, value_name = "FILE", required_unless_present = "dsse")]
+    #[arg(short = 'k', long, value_name = "FILE")]
     key: Option<PathBuf>,
     /// The node to submit to, such as http://127.0.0.1:8100. Fails over to the next --node, then to the
     /// nodes in --policy
-    #[arg(long, value_name = "URL", required_unless_present_any = ["print_dsse", "policy", "council"])]
-    node: Option<String>,
+    #[arg(long, value_name = "URL")]
+    node: Vec<TypedNode>,
     /// Where the receipt goes; for several files, a directory [default: beside each file]
     #[arg(short, long, alias = "output", value_name = "PATH", conflicts_with = "print_dsse")]
     out: Option<PathBuf>,
@@ -176,8 +177,8 @@ impl Arguments {
             .map(|(_, flag, why)| format!("{flag} has no effect: {why}"))
     }
 
-    fn signer(&self) -> Result<Signer, Failure> {
-        signer::open(self.key.as_deref().unwrap_or(Path::new("")), &self.passphrase)
+    fn signer(&self, context: &Context) -> Result<Signer, Failure> {
+        signer::open(context.attestor_key(self.key.as_ref())?, &self.passphrase)
     }
 
     fn files(&self) -> Result<Files, Failure> {
@@ -191,7 +192,7 @@ impl Arguments {
         Ok(files)
     }
 
-    fn claim(&self, output: Output) -> Result<Claim, Failure> {
+    fn claim(&self, context: &Context, output: Output) -> Result<Claim, Failure> {
         let mut claim = if let Some(caption) = &self.caption {
             warn_of_file_name("--caption", caption, output);
             Claim::caption(caption)
@@ -213,7 +214,8 @@ impl Arguments {
         if self.vouch_again || self.asks_to_vouch_again() {
             claim = claim.vouch_again();
         }
-        if self.names {
+        let takes_default = !self.no_names && !self.writes_manifests();
+        if self.names || (takes_default && context.settings().names) {
             claim = claim.with_names();
         }
         if self.no_names {
@@ -234,14 +236,15 @@ impl Arguments {
 
     fn council(&self, context: &Context, anchor: Option<Anchor>) -> Result<Council, Failure> {
         let Some(anchor) = anchor else {
-            return context.council(self.node.as_deref().unwrap_or_default(), None);
+            return context.council(&context.nodes(&self.node)?, None);
         };
-        let nodes = match &self.node {
+        let named = context.nodes_if_any(&self.node);
+        let nodes = match &named {
             Some(nodes) => nodes.clone(),
             None => first_node_in(&anchor)
                 .map_err(|failure| failure.map(|reason| reason + ": give --node, or run 'jurat use URL'"))?,
         };
-        if self.node.is_none() {
+        if named.is_none() {
             context.check_source(nodes.as_ref(), None)?;
         }
         let client = with_spares(context.client(&nodes, TIMEOUT)?, &anchor)?;
@@ -272,15 +275,19 @@ pub(crate) fn warn_of_file_name(flag: &str, text: &str, output: Output) {
 }
 
 pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    if arguments.dsse.is_none() {
+        // A missing key is reported before any node is asked.
+        context.attestor_key(arguments.key.as_ref())?;
+    }
     let anchor = signers::read(arguments.policy.as_deref(), arguments.council.as_deref(), None)?;
     output.complain_of(arguments.idle_flags());
 
     let printer = Printer::new(output, arguments.recursive);
     let result = if arguments.print_dsse {
-        print_envelopes(arguments, &printer, output)
+        print_envelopes(context, arguments, &printer, output)
     } else {
         let council = arguments.council(context, anchor)?;
-        submit(arguments, &council, &trust(context, &council), &printer, output)
+        submit(context, arguments, &council, &printer, output)
     };
     printer.finish();
     result
@@ -299,17 +306,27 @@ fn trust(context: &Context, council: &Council) -> Trust {
     pin.trusted_federations.iter().cloned().fold(trust, Trust::federation)
 }
 
-fn print_envelopes(arguments: &Arguments, printer: &Printer, output: Output) -> Result<(), Failure> {
-    let signer = arguments.signer()?;
-    let claim = arguments.claim(output)?;
+fn print_envelopes(
+    context: &Context,
+    arguments: &Arguments,
+    printer: &Printer,
+    output: Output,
+) -> Result<(), Failure> {
+    let signer = arguments.signer(context)?;
+    let claim = arguments.claim(context, output)?;
     Batch::sign_only(&signer, &arguments.files()?, &claim, &|event| printer.print(event), |attestation| {
         output.print(&attestation.to_envelope());
     })
 }
 
 /// Returns a warning if a request to enrol lies beside the key, and no admin has submitted it.
-fn open_enrolment(arguments: &Arguments, signer: &Signer, council: &Council) -> Option<String> {
-    let request = arguments.key.as_ref()?.with_extension("enrol");
+fn open_enrolment(
+    context: &Context,
+    arguments: &Arguments,
+    signer: &Signer,
+    council: &Council,
+) -> Option<String> {
+    let request = context.attestor_key(arguments.key.as_ref()).ok()?.with_extension("enrol");
     if arguments.private || !request.is_file() {
         return None;
     }
@@ -323,9 +340,9 @@ fn open_enrolment(arguments: &Arguments, signer: &Signer, council: &Council) -> 
 }
 
 fn submit(
+    context: &Context,
     arguments: &Arguments,
     council: &Council,
-    trust: &Trust,
     printer: &Printer,
     output: Output,
 ) -> Result<(), Failure> {
@@ -341,11 +358,12 @@ fn submit(
         let vkey = arguments.key.as_deref().map(|key| PublicKey::read(key)?.into_attestor()).transpose()?;
         Batch::of_envelopes(path, vkey.as_ref(), arguments.out.as_deref(), &on_event)?
     } else {
-        let signer = &*opened.insert(arguments.signer()?);
-        let warning = open_enrolment(arguments, signer, council);
+        let signer = &*opened.insert(arguments.signer(context)?);
+        let warning = open_enrolment(context, arguments, signer, council);
         awaits_enrolment = warning.is_some();
         output.complain_of(warning);
-        Batch::of_files(signer, &arguments.files()?, &arguments.claim(output)?, trust, &on_event)?
+        let trust = trust(context, council);
+        Batch::of_files(signer, &arguments.files()?, &arguments.claim(context, output)?, &trust, &on_event)?
     };
 
     let predicate = arguments.predicate.as_deref().filter(|_| !arguments.writes_manifests());

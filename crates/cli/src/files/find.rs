@@ -27,8 +27,8 @@ pub(crate) use self::similar::advice as advice_on_copy;
 use crate::{
     Failure,
     shared::{
-        context::Context, files, keys::public_key::PublicKey, log_source, operation_arguments::federation_id,
-        output::Output, signers, target::Demand,
+        context::Context, defaults::TypedNode, files, keys::public_key::PublicKey, log_source,
+        operation_arguments::federation_id, output::Output, signers, target::Demand,
     },
 };
 
@@ -57,8 +57,8 @@ pub(crate) struct Arguments {
     #[arg(value_name = "FILE|DIGEST|KEY|FEDERATION")]
     what: OsString,
     /// The node to query, such as http://127.0.0.1:8100
-    #[arg(long, value_name = "URL", required_unless_present = "log")]
-    node: Option<String>,
+    #[arg(long, value_name = "URL")]
+    node: Vec<TypedNode>,
     /// Search a copy of the log at this URL or directory, instead of a node
     #[arg(long, value_name = "URL|DIR", conflicts_with_all = ["node", "since", "until", "prove"])]
     log: Option<OsString>,
@@ -140,10 +140,16 @@ enum Term {
 const NO_NAME: &str = "unnamed";
 
 impl Arguments {
+    /// Returns the nodes that are asked, unless a copy of the log is searched.
+    fn nodes(&self, context: &Context) -> Result<Option<String>, Failure> {
+        self.log.is_none().then(|| context.nodes(&self.node)).transpose()
+    }
+
     /// Returns the anchor for the node or the copy that is searched, if one applies.
     fn anchor(&self, context: &Context) -> Result<Option<Anchor>, Failure> {
         let typed = signers::read(self.policy.as_deref(), self.council.as_deref(), None)?;
-        context.target(self.log.as_deref().or(self.node.as_deref().map(OsStr::new)), typed, self.demand())
+        let nodes = self.nodes(context)?;
+        context.target(self.log.as_deref().or(nodes.as_deref().map(OsStr::new)), typed, self.demand())
     }
 
     /// Returns the anchor that applies, or else the history that the source names.
@@ -175,7 +181,7 @@ impl Arguments {
     /// Fails if a node would learn the digest of a private file.
     fn check_public(&self, digest: &Digest) -> Result<(), Failure> {
         let file = Path::new(&self.what);
-        if self.public || self.node.is_none() || !file.exists() {
+        if self.public || self.log.is_some() || !file.exists() {
             return Ok(());
         }
         let mut evidence = Evidence::default();
@@ -222,7 +228,8 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     if arguments.similar {
         return similar::run(context, arguments, output);
     }
-    let node = arguments.node.as_deref();
+    let nodes = arguments.nodes(context)?;
+    let node = nodes.as_deref();
     let place = node.map(OsStr::new).or(arguments.log.as_deref()).unwrap_or_default();
     if let Some((node, out)) = node.zip(arguments.out.as_deref()) {
         return prove(context, arguments, node, out, output);

@@ -17,6 +17,7 @@ use crate::{
     Failure,
     shared::{
         context::Context,
+        defaults::TypedNode,
         files,
         history::{TypedNetwork, check_network},
         output::Output,
@@ -39,7 +40,7 @@ pub(crate) struct Arguments {
     files: Vec<PathBuf>,
     /// The node to query, such as http://127.0.0.1:8100
     #[arg(long, value_name = "URL")]
-    node: String,
+    node: Vec<TypedNode>,
     /// The ZIP to write, which must not exist
     #[arg(short, long, alias = "output", value_name = "FILE", default_value = "evidence.zip")]
     out: PathBuf,
@@ -71,7 +72,7 @@ struct WrittenPack<'a> {
 }
 
 pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let Arguments { node, out, .. } = arguments;
+    let (node, out) = (&context.nodes(&arguments.node)?, &arguments.out);
     let taken = || {
         Failure::io(
             out,
@@ -150,18 +151,21 @@ fn collect(
 ) -> Result<Draft, Failure> {
     let hashed = output.hashing();
     let collecting = OnceLock::new();
-    let draft = packer.collect(&arguments.files, context.location(&arguments.node)?, &|event| match event {
-        PackEvent::Notice(notice) => output.complain(notice),
-        PackEvent::Hashed(files) => hashed(files),
-        PackEvent::Collected(files) => {
-            let bar = collecting.get_or_init(|| output.progress(files as u64, "collecting"));
-            bar.inc(1);
-            if bar.position() == files as u64 {
-                bar.finish_and_clear();
+    let draft =
+        packer.collect(&arguments.files, context.location(&context.nodes(&arguments.node)?)?, &|event| {
+            match event {
+                PackEvent::Notice(notice) => output.complain(notice),
+                PackEvent::Hashed(files) => hashed(files),
+                PackEvent::Collected(files) => {
+                    let bar = collecting.get_or_init(|| output.progress(files as u64, "collecting"));
+                    bar.inc(1);
+                    if bar.position() == files as u64 {
+                        bar.finish_and_clear();
+                    }
+                }
+                _ => {}
             }
-        }
-        _ => {}
-    });
+        });
 
     draft.map_err(|error| match error {
         PackError::Failed(failure) => failure,

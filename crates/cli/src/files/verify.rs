@@ -30,7 +30,7 @@ pub(crate) use self::trust::Trust;
 use crate::{
     Failure,
     shared::{
-        context::Context, files, history::TypedNetwork, keys::public_key::PublicKey,
+        context::Context, defaults::TypedNode, files, history::TypedNetwork, keys::public_key::PublicKey,
         operation_arguments::federation_id, output::Output, target::Demand,
     },
 };
@@ -142,7 +142,7 @@ pub(crate) struct Arguments {
     registry: Option<OsString>,
     /// Like --online, with this node; a log under registry rules 1 to 4 needs --registry
     #[arg(long, value_name = "URL", conflicts_with_all = ["leaf", "registry"])]
-    node: Option<String>,
+    node: Vec<TypedNode>,
     /// Also demand that each file has its signed name, and skip nothing in a directory unless it is excluded
     #[arg(long, conflicts_with = "leaf")]
     strict: bool,

@@ -18,6 +18,7 @@ use crate::{
     shared::{
         confirmation::{ask, can_ask, confirm},
         context::Context,
+        defaults::TypedNode,
         files,
         keys::{passphrase::PassphraseArguments, signer},
         output::Output,
@@ -52,10 +53,10 @@ pub(crate) struct Arguments {
     colleagues: bool,
     /// The key that signed the statement, or an admin key of its federation; a node's directory has its admin key
     #[arg(short, long, value_name = "FILE")]
-    key: PathBuf,
+    key: Option<PathBuf>,
     /// The node to send it to, such as http://127.0.0.1:8100
     #[arg(long, value_name = "URL")]
-    node: String,
+    node: Vec<TypedNode>,
     /// Where to write the withdrawal's receipt; with several statements, only the latest one's
     #[arg(short, long, value_name = "FILE")]
     out: Option<PathBuf>,
@@ -165,24 +166,33 @@ impl StillStanding {
     }
 }
 
+/// The arguments, with the key and the nodes in force.
+struct Request<'a> {
+    arguments: &'a Arguments,
+    key: &'a Path,
+    nodes: String,
+}
+
 pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let key = context.attestor_key(arguments.key.as_ref())?;
+    let request = &Request { arguments, key, nodes: context.nodes(&arguments.node)? };
     warn_of_file_name("--reason", &arguments.reason, output);
     let Yank { paths, left_out, .. } = Yank::of(&files::with_input_hashed(&arguments.files)?)?;
     if arguments.out.is_some() && paths.len() > 1 {
         return Err(Failure::Usage("-o is for the withdrawal of one file; nothing was sent".into()));
     }
     output.complain_of(left_out.as_ref().map(ToString::to_string));
-    let council = context.council(&arguments.node, None)?;
-    let attester = Attester::new(signer::open(&arguments.key, &arguments.passphrase)?, council);
-    let [path] = paths.as_slice() else { return withdraw_all(&attester, &paths, arguments, output) };
+    let council = context.council(&request.nodes, None)?;
+    let attester = Attester::new(signer::open(request.key, &arguments.passphrase)?, council);
+    let [path] = paths.as_slice() else { return withdraw_all(&attester, &paths, request, output) };
 
-    let (withdrawal, is_offer_taken) = choose(&attester, path, arguments, output)?;
+    let (withdrawal, is_offer_taken) = choose(&attester, path, request, output)?;
     if let (Some(out), Some(latest)) = (&arguments.out, withdrawal.targets.last()) {
         check_place(out, latest)?;
     }
 
     let consent = if is_offer_taken { Consent::Given } else { Consent::Needed };
-    submit(&attester, (path, withdrawal), consent, arguments, output)
+    submit(&attester, (path, withdrawal), consent, request, output)
 }
 
 /// Whether the user has agreed to a withdrawal.
@@ -198,23 +208,23 @@ enum Consent {
 fn withdraw_all(
     attester: &Attester,
     paths: &[PathBuf],
-    arguments: &Arguments,
+    request: &Request<'_>,
     output: Output,
 ) -> Result<(), Failure> {
     let list: Vec<_> = paths.iter().map(|path| format!("  {}", names::shown(path))).collect();
-    let whose = if arguments.colleagues { "Your federation's" } else { "Your" };
+    let whose = if request.arguments.colleagues { "Your federation's" } else { "Your" };
     confirm(&format!("{whose} statements about these will be withdrawn, publicly:\n{}", list.join("\n")))?;
 
     let mut failures = Vec::new();
     for path in paths {
         // Each is prepared after the one before is logged, so that a folder's withdrawn manifest no longer counts.
-        let withdrawal = if arguments.colleagues {
-            attester.prepare_retraction(path, &arguments.reason)
+        let withdrawal = if request.arguments.colleagues {
+            attester.prepare_retraction(path, &request.arguments.reason)
         } else {
-            attester.prepare_withdrawal(path, &arguments.reason)
+            attester.prepare_withdrawal(path, &request.arguments.reason)
         };
         let result =
-            withdrawal.and_then(|it| submit(attester, (path, it), Consent::GivenForAll, arguments, output));
+            withdrawal.and_then(|it| submit(attester, (path, it), Consent::GivenForAll, request, output));
         if let Err(failure) = result {
             output.complain(&format!("{}: {failure}", names::shown(path)));
             failures.push(failure);
@@ -232,7 +242,7 @@ fn submit(
     attester: &Attester,
     (path, withdrawal): (&Path, Withdrawal<'_>),
     consent: Consent,
-    arguments: &Arguments,
+    request: &Request<'_>,
     output: Output,
 ) -> Result<(), Failure> {
     let is_for_person = readers_view::is_wanted(output);
@@ -309,25 +319,25 @@ fn submit(
         Warning::OtherPhoto { attestor, digest, .. } => {
             format!(
                 "{warning}; to withdraw it too:{}",
-                other_photos_command(arguments, digest, attestor.key() == own.key()).line()
+                other_photos_command(request, digest, attestor.key() == own.key()).line()
             )
         }
         Warning::ListedInFolder(manifest) => {
             let command = Command::new("jurat withdraw").path(manifest, "MANIFEST");
             format!(
                 "{warning}:{}",
-                with_options(command, arguments).path_option("--key", &arguments.key, "KEY").line()
+                with_options(command, request).path_option("--key", request.key, "KEY").line()
             )
         }
         _ => warning.to_string(),
     }));
-    if let (Some(out), Some(receipt)) = (&arguments.out, receipt_of_latest) {
+    if let (Some(out), Some(receipt)) = (&request.arguments.out, receipt_of_latest) {
         files::write_whole(out, receipt.as_bytes())?;
     }
     if names_admin {
         output.complain(&format!(
             "to retract it for the whole federation, an admin runs:{}",
-            admins_command(arguments, digests.first(), path).line()
+            admins_command(request, digests.first(), path).line()
         ));
     }
     if is_for_person {
@@ -341,11 +351,11 @@ fn submit(
 fn choose<'a>(
     attester: &'a Attester,
     path: &Path,
-    arguments: &Arguments,
+    request: &Request<'_>,
     output: Output,
 ) -> Result<(Withdrawal<'a>, bool), Failure> {
-    let reason = &arguments.reason;
-    if arguments.colleagues {
+    let reason = &request.arguments.reason;
+    if request.arguments.colleagues {
         return Ok((attester.prepare_retraction(path, reason)?, false));
     }
     let own = attester.prepare_withdrawal(path, reason);
@@ -410,30 +420,30 @@ fn warn_of_old_captions(withdrawal: &Withdrawal<'_>, output: Output) {
 }
 
 /// Names the file by its digest if that is public, since the admin may not have the file.
-fn admins_command(arguments: &Arguments, digest: Option<&Digest>, path: &Path) -> Command {
+fn admins_command(request: &Request<'_>, digest: Option<&Digest>, path: &Path) -> Command {
     let command = match digest {
         Some(digest) => by_digest(digest),
         None => Command::new("jurat withdraw").path(path, "FILE"),
     };
-    with_options(command.flag("--colleagues"), arguments).flag("--key ADMIN.key")
+    with_options(command.flag("--colleagues"), request).flag("--key ADMIN.key")
 }
 
 /// Returns the command that withdraws the photo with an original, which is the key's own or else a colleague's.
-fn other_photos_command(arguments: &Arguments, original: &Digest, is_own: bool) -> Command {
-    if !is_own && !arguments.colleagues {
-        return admins_command(arguments, Some(original), Path::new(""));
+fn other_photos_command(request: &Request<'_>, original: &Digest, is_own: bool) -> Command {
+    if !is_own && !request.arguments.colleagues {
+        return admins_command(request, Some(original), Path::new(""));
     }
     let command = by_digest(original);
-    let command = if arguments.colleagues { command.flag("--colleagues") } else { command };
-    with_options(command, arguments).path_option("--key", &arguments.key, "KEY")
+    let command = if request.arguments.colleagues { command.flag("--colleagues") } else { command };
+    with_options(command, request).path_option("--key", request.key, "KEY")
 }
 
 fn by_digest(digest: &Digest) -> Command {
     Command::new("jurat withdraw").operand(format!("sha256:{digest}"), "DIGEST")
 }
 
-fn with_options(command: Command, arguments: &Arguments) -> Command {
-    command.option("--reason", &arguments.reason, "TEXT").option("--node", &arguments.node, "URL")
+fn with_options(command: Command, request: &Request<'_>) -> Command {
+    command.option("--reason", &request.arguments.reason, "TEXT").option("--node", &request.nodes, "URL")
 }
 
 fn check_place(out: &Path, target: &Target) -> Result<(), Failure> {

@@ -139,7 +139,7 @@ fn submit(context: &Context, arguments: &SubmitArguments, output: Output) -> Res
     match read(&arguments.file)? {
         Read::Lie(evidence) => {
             let accuse = Act::Accuse { evidence: evidence.encode() };
-            ask(context, &arguments.by.federation, accuse, &arguments.ask, output)
+            ask(context, arguments.by.federation(context)?, accuse, &arguments.ask, output)
         }
         Read::Fork(_) => Err(Failure::Usage(
             "this is evidence of a fork: the registry takes evidence against members of its own council"

@@ -21,7 +21,7 @@ use clap::Subcommand;
 
 use crate::{
     Failure,
-    shared::{output::Output, owner::with_warnings},
+    shared::{context::Context, output::Output, owner::with_warnings},
 };
 
 /// Send end-to-end encrypted (sealed) messages, and read your inbox
@@ -38,14 +38,14 @@ pub(crate) enum Command {
     Erase(erase::Arguments),
 }
 
-pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
+pub(crate) fn run(context: &Context, command: &Command, output: Output) -> Result<(), Failure> {
     let (dir, result) = match command {
         Command::Send(arguments) => (&arguments.dir, send::run(arguments, output)),
-        Command::Write(arguments) => return write::run(arguments, output),
-        Command::Address(arguments) => return address::run(arguments, output),
+        Command::Write(arguments) => return write::run(context, arguments, output),
+        Command::Address(arguments) => return address::run(context, arguments, output),
         Command::Inbox(arguments) => (&arguments.dir, inbox::run(arguments, output)),
         Command::Answer(arguments) => (&arguments.dir, answer::run(arguments, output)),
-        Command::Fetch(arguments) => return fetch::run(arguments, output),
+        Command::Fetch(arguments) => return fetch::run(context, arguments, output),
         Command::Metrics(arguments) => return metrics::run(arguments, output),
         Command::Sent(arguments) => (&arguments.dir, sent::run(arguments, output)),
         Command::Erase(arguments) => (&arguments.dir, erase::run(arguments, output)),

@@ -14,7 +14,7 @@ use jurat_client::bulletin_json::BulletinJson;
 use crate::{
     Failure,
     mail::common::text::shown_text,
-    shared::{context::Context, output::Output},
+    shared::{context::Context, defaults::TypedNode, output::Output},
 };
 
 /// Post and read public bulletins, rate-limited by proof of work
@@ -34,7 +34,7 @@ struct TopicArguments {
     topic: String,
     /// The node, such as http://127.0.0.1:8100
     #[arg(long, value_name = "URL")]
-    node: String,
+    node: Vec<TypedNode>,
 }
 
 impl TopicArguments {
@@ -67,7 +67,7 @@ mod tests {
 
     #[test]
     fn a_topic_is_its_description_or_its_id() {
-        let topic = |topic: &str| TopicArguments { topic: topic.into(), node: String::new() }.id();
+        let topic = |topic: &str| TopicArguments { topic: topic.into(), node: Vec::new() }.id();
         let weather = Topic::new(b"weather".to_vec()).id();
         assert_eq!(topic("weather"), weather);
         assert_eq!(topic(&weather.0.to_string()), weather);

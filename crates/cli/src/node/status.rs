@@ -15,7 +15,10 @@ use jurat_text::{Message, printable};
 
 use crate::{
     Failure,
-    shared::{advice, client::Client, context::Context, node_dir::NodeDir, output::Output, status::fetch},
+    shared::{
+        advice, client::Client, context::Context, defaults::TypedNode, node_dir::NodeDir, output::Output,
+        status::fetch,
+    },
 };
 
 /// Show the state of a node and its council
@@ -26,8 +29,8 @@ pub(crate) struct Arguments {
     #[arg(value_name = "URL|DIR", conflicts_with = "node")]
     place: Option<PathBuf>,
     /// The node, such as http://127.0.0.1:8100
-    #[arg(long, value_name = "URL", required_unless_present = "place")]
-    node: Option<String>,
+    #[arg(long, value_name = "URL")]
+    node: Vec<TypedNode>,
     /// Refresh every second, until interrupted
     #[arg(long)]
     watch: bool,
@@ -40,8 +43,8 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     if let Some(url) = &place {
         context.check_source(url.as_ref(), None)?;
     }
-    let url = place.or_else(|| arguments.node.clone());
-    let client = context.client(&url.unwrap_or_default(), TIMEOUT)?;
+    let url = place.map_or_else(|| context.nodes(&arguments.node), Ok)?;
+    let client = context.client(&url, TIMEOUT)?;
     // Other commands ask a lagging node last, but here its lag is what the user wants to see.
     let later: Vec<usize> = (1..client.servers().count()).collect();
     let client = client.among(client.servers().select(0, &later));

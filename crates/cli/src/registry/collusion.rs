@@ -14,7 +14,7 @@ use crate::{
         context::Context,
         operation_arguments::federation_id,
         output::{Output, table},
-        registry::{OpenRegistry, RegistryArguments, TypedProposal},
+        registry::{OpenRegistry, RegistrySource, TypedProposal},
     },
 };
 
@@ -31,7 +31,7 @@ pub(crate) enum Command {
 #[command(after_help = "Example: jurat collusion report --node http://127.0.0.1:8100")]
 pub(crate) struct ReportArguments {
     #[command(flatten)]
-    registry: RegistryArguments,
+    registry: RegistrySource,
 }
 
 /// Show a federation's mutual proposals and approvals, by partner
@@ -42,7 +42,7 @@ pub(crate) struct ShowArguments {
     #[arg(value_parser = federation_id)]
     federation: FederationId,
     #[command(flatten)]
-    registry: RegistryArguments,
+    registry: RegistrySource,
 }
 
 /// Show the collusion risk of approving a deal, and whether the next one is then refused
@@ -62,7 +62,7 @@ pub(crate) struct RiskArguments {
     #[arg(long, value_name = "FEDERATION", value_parser = federation_id)]
     approver: FederationId,
     #[command(flatten)]
-    registry: RegistryArguments,
+    registry: RegistrySource,
 }
 
 pub(crate) fn run(context: &Context, command: &Command, output: Output) -> Result<(), Failure> {

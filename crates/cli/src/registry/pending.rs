@@ -15,7 +15,7 @@ use crate::{
         context::Context,
         operation_arguments::By,
         output::Output,
-        registry::{OpenRegistry, RegistryArguments, short},
+        registry::{OpenRegistry, RegistrySource, short},
     },
 };
 
@@ -29,7 +29,7 @@ pub(crate) struct Arguments {
     #[command(flatten)]
     by: By,
     #[command(flatten)]
-    registry: RegistryArguments,
+    registry: RegistrySource,
 }
 
 /// The pending proposals, as `--json` prints them.
@@ -65,7 +65,7 @@ struct PendingItem {
 
 pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let registry = arguments.registry.open(context)?;
-    let own = &arguments.by.federation;
+    let own = arguments.by.federation(context)?;
     let mut pending = pending(&registry, own)?;
     let status = registry.ask::<FederationShown>(&Query::Federation(own.clone()))?.answer.status;
     if status != Status::Active {

@@ -1,11 +1,12 @@
-//! Defaults for node, council, keys and federation, from the environment or one file. Nodes and identities are added
-//! to the typed arguments of each command that takes them. The pins are not: [`super::target`] applies them.
+//! Defaults for node, council, keys and federation, from the environment or one file. They are resolved after parsing:
+//! [`flags`] gives a command its nodes and identities, and [`super::target`] applies the pins.
 
-mod completion;
 mod editing;
+mod flags;
 mod invocation;
 mod pin;
 pub(crate) mod places;
+mod resolution;
 mod typed;
 
 use std::{
@@ -21,6 +22,7 @@ use serde::Deserialize;
 
 pub(crate) use self::{
     editing::{ConfigText, List},
+    flags::TypedNode,
     invocation::{Invocation, Naming},
     pin::Pin,
     places::config_path,
@@ -100,7 +102,6 @@ impl Defaults {
             Err(failure) => failure,
         };
         match typed.path.as_str() {
-            _ if typed.only_describes() => {}
             "verify" => {
                 let reason = jurat_text::Message::parse(&without_values(failure.message())).printable();
                 let advice = "nothing was verified: mend your settings, or do without them with JURAT_CONFIG=/dev/null";

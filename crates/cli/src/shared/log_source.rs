@@ -46,15 +46,36 @@ const PAUSE: Duration = Duration::from_millis(100);
 
 /// Arguments that select a log, and how much of it.
 #[derive(Debug, Args)]
-pub(crate) struct LogArguments {
+pub(crate) struct LogFlags {
     /// The log: the URL of a node or of any server with C2SP tiles, a directory of tiles, or
     /// a node's directory
     #[arg(long, alias = "node", value_name = "URL|DIR")]
-    pub(crate) log: OsString,
+    log: Vec<OsString>,
     /// Read the log as of this signed checkpoint or receipt [default: the latest]
     #[arg(long, value_name = "FILE")]
     checkpoint: Option<PathBuf>,
-    #[arg(skip)]
+}
+
+impl LogFlags {
+    /// Selects the typed log, or else that of the default nodes. Several URLs are nodes of one log.
+    pub(crate) fn resolve(&self, context: &Context) -> Result<LogArguments, Failure> {
+        let unnamed =
+            || Failure::Usage("name the log with --log URL|DIR; 'jurat use URL' remembers one".into());
+        let log = match self.log.as_slice() {
+            [] => context.nodes_if_any(&[]).ok_or_else(unnamed)?.into(),
+            typed => typed.join(",".as_ref()),
+        };
+        Ok(LogArguments::of(log, self.checkpoint.clone()))
+    }
+}
+
+/// A log, and how much of it is read.
+#[derive(Debug)]
+pub(crate) struct LogArguments {
+    /// A URL, several of them, or a directory.
+    pub(crate) log: OsString,
+    /// The file with the checkpoint; `None` for the latest one.
+    checkpoint: Option<PathBuf>,
     context: Context,
 }
 
@@ -62,7 +83,7 @@ pub(crate) struct LogArguments {
 #[derive(Debug, Args)]
 pub(crate) struct CheckedLogArguments {
     #[command(flatten)]
-    log: LogArguments,
+    log: LogFlags,
     #[command(flatten)]
     signers: SignerArguments,
 }
@@ -70,7 +91,8 @@ pub(crate) struct CheckedLogArguments {
 impl CheckedLogArguments {
     pub(crate) fn open(&self, context: &Context) -> Result<OpenedLog, Failure> {
         let demand = if context.invocation().names_copy { Demand::Policy } else { Demand::History };
-        self.log.open_signed(context, context.target(Some(&self.log.log), self.signers.read()?, demand)?)
+        let log = self.log.resolve(context)?;
+        log.open_signed(context, context.target(Some(&log.log), self.signers.read()?, demand)?)
     }
 }
 

@@ -1,6 +1,6 @@
 //! The prerequisites of each command: nodes and shared flags.
 //!
-//! Commands are matched by their words, since these needs decide how the command line is completed and parsed.
+//! Commands are matched by their words, since these needs decide which flags a command has, and which defaults it gets.
 
 /// The needs of one command.
 #[derive(Debug, Clone, Copy, Default)]

@@ -1,8 +1,8 @@
-//! The flags that all commands share for reaching other machines: `--proxy`, `--insecure-http`, and `--node` more than once.
+//! The flags that all commands share for reaching other machines: `--proxy` and `--insecure-http`.
 
 use std::{
     collections::BTreeSet,
-    ffi::OsString,
+    ffi::OsStr,
     io::{self, IsTerminal as _},
     net::SocketAddr,
     path::Path,
@@ -70,13 +70,9 @@ pub(crate) fn use_remembered_proxies(typed: &Typed<'_>, defaults: &Defaults) {
 
 /// Returns the URLs that the user has typed, or has put into `JURAT_NODE`.
 fn named_urls(typed: &Typed<'_>, defaults: &Defaults) -> Vec<String> {
-    let proxies = typed.values("proxy");
-    let words = typed.words.iter().filter_map(|word| word.to_str());
-    let values =
-        words.map(|word| word.strip_prefix("--").and_then(|it| it.split_once('=')).map_or(word, |it| it.1));
     let variable =
         defaults.node_of_environment.as_deref().filter(|_| typed.takes("node") && !typed.has("node"));
-    let lists = values.filter(|value| proxies.iter().all(|proxy| proxy != value)).chain(variable);
+    let lists = typed.values_except("proxy").filter_map(OsStr::to_str).chain(variable);
     lists.filter_map(|list| Servers::parse(list).ok()).flat_map(|servers| servers.named().to_vec()).collect()
 }
 
@@ -116,12 +112,6 @@ pub(crate) fn use_proxy(matches: &ArgMatches) -> Result<(), clap::Error> {
     matches.try_get_one::<String>("proxy").ok().flatten().map_or(Ok(()), |proxy| set_proxy(proxy))
 }
 
-/// Like [`use_proxy`], before parsing: a node may have to be asked for the value of `--as`.
-pub(crate) fn use_typed_proxy(typed: &Typed<'_>) -> Result<(), clap::Error> {
-    let proxy = typed.values("proxy").pop().filter(|_| typed.takes("as"));
-    proxy.map_or(Ok(()), |proxy| set_proxy(&proxy.to_string_lossy()))
-}
-
 fn set_proxy(proxy: &str) -> Result<(), clap::Error> {
     let wrong = |error| clap::Error::raw(ErrorKind::InvalidValue, format!("--proxy: {error}\n"));
     proxy.parse().map(Proxy::use_for_process).map_err(wrong)
@@ -134,12 +124,7 @@ pub(crate) struct NodeProxy;
 impl clap::builder::TypedValueParser for NodeProxy {
     type Value = SocketAddr;
 
-    fn parse_ref(
-        &self,
-        _: &Command,
-        _: Option<&Arg>,
-        text: &std::ffi::OsStr,
-    ) -> Result<SocketAddr, clap::Error> {
+    fn parse_ref(&self, _: &Command, _: Option<&Arg>, text: &OsStr) -> Result<SocketAddr, clap::Error> {
         let advice =
             "--proxy: a node takes a SOCKS5 proxy at IP:PORT; for its HTTP requests alone, set HTTPS_PROXY\n";
         let address = text.to_str().and_then(|text| text.parse::<Proxy>().ok()?.for_links());
@@ -148,17 +133,10 @@ impl clap::builder::TypedValueParser for NodeProxy {
 }
 
 /// Returns the nodes among which the command's clients may fail over.
-pub(crate) fn other_nodes(
-    mut matches: &ArgMatches,
-    defaults: &Defaults,
-    invocation: &Invocation,
-) -> KnownNodes {
-    while let Some((_, below)) = matches.subcommand() {
-        matches = below;
-    }
-    let typed = |flag: &str| matches.try_get_raw(flag).ok()??.next().map(Path::new);
+pub(crate) fn other_nodes(arguments: &Typed<'_>, defaults: &Defaults, invocation: &Invocation) -> KnownNodes {
+    let typed = |flag: &str| arguments.values(flag).next().map(Path::new);
     let mut known = KnownNodes::default();
-    let has_source = ["node", "log", "registry"].into_iter().any(|flag| typed(flag).is_some());
+    let has_source = invocation.naming != Naming::Absent || arguments.has_any(&["log", "registry"]);
     if !has_source || !matches!(invocation.needs.access, Access::Reads | Access::Writes) {
         return known;
     }
@@ -226,28 +204,4 @@ pub(crate) fn tell_once(message: &str) {
     if TOLD.lock().unwrap_or_else(PoisonError::into_inner).insert(message.into()) {
         Output::new(false).complain(message);
     }
-}
-
-/// Turns `--node A --node B` into `--node A,B`, which a client understands, unless the command asks each node itself.
-pub(crate) fn join_nodes(command: &Command, typed: Vec<OsString>) -> Vec<OsString> {
-    let asks_each =
-        |arg: &Arg| arg.get_long() == Some("node") && matches!(arg.get_action(), ArgAction::Append);
-    if command.get_arguments().any(asks_each) {
-        return typed;
-    }
-
-    let mut others = Vec::new();
-    let mut nodes = Vec::new();
-    let mut words = typed.iter().cloned().peekable();
-    while let Some(word) = words.next_if(|word| word != "--") {
-        let attached = word.to_str().and_then(|word| word.strip_prefix("--node=")).map(OsString::from);
-        match attached.or_else(|| words.next_if(|_| word == "--node")) {
-            Some(node) => nodes.push(node),
-            None => others.push(word),
-        }
-    }
-    if nodes.len() < 2 {
-        return typed;
-    }
-    others.into_iter().chain(["--node".into(), nodes.join(",".as_ref())]).chain(words).collect()
 }

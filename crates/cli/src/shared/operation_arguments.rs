@@ -8,9 +8,13 @@ use jurat_crypto::VerifyingKey;
 use jurat_engine::unix_millis;
 use jurat_trust::{FederationId, KeySet, NewTeam, OrderedTime, TeamId, TextError};
 
-use crate::shared::{
-    keys::{passphrase::PassphraseArguments, public_key::PublicKey, signer},
-    node_dir::NodeDir,
+use crate::{
+    Failure,
+    shared::{
+        context::Context,
+        keys::{passphrase::PassphraseArguments, public_key::PublicKey, signer},
+        node_dir::NodeDir,
+    },
 };
 
 /// Default time for which a replaced key still works, in milliseconds. The signatures must be collected before
@@ -22,7 +26,13 @@ const DEFAULT_GRACE_MS: u64 = 60 * 60 * 1000;
 pub(crate) struct By {
     /// The federation that you act for
     #[arg(long = "as", value_name = "FEDERATION", value_parser = federation_id)]
-    pub(crate) federation: FederationId,
+    federation: Option<FederationId>,
+}
+
+impl By {
+    pub(crate) fn federation<'a>(&'a self, context: &'a Context) -> Result<&'a FederationId, Failure> {
+        context.federation(self.federation.as_ref())
+    }
 }
 
 /// Arguments for the end of a key's use.

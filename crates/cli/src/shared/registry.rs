@@ -6,6 +6,6 @@ mod typed_proposal;
 mod upkeep;
 
 pub(crate) use log_choice::{history_for, replay_all};
-pub(crate) use source::{OpenRegistry, RegistryArguments, RegistrySource, ask_node, if_known};
+pub(crate) use source::{OpenRegistry, RegistrySource, ask_node, if_known};
 pub(crate) use typed_proposal::{LEAST_DIGITS, TypedProposal, short};
 pub(crate) use upkeep::{rules_at, seats_without_vote, upkeep};

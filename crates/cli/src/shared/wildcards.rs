@@ -11,6 +11,15 @@ use std::{
 use clap::{Arg, Command};
 use glob::MatchOptions;
 
+/// Returns the command that some words name. Patterns are expanded before parsing, since clap counts the operands.
+pub(crate) fn named_command<'a>(mut command: &'a Command, words: &[OsString]) -> &'a Command {
+    for word in words.iter().skip(1).filter(|word| !word.to_string_lossy().starts_with('-')) {
+        let Some(below) = command.find_subcommand(word) else { break };
+        command = below;
+    }
+    command
+}
+
 /// Replaces each pattern among a command's operands by the files that match it.
 pub(crate) fn expand(command: &Command, words: Vec<OsString>) -> Vec<OsString> {
     let takes_paths =
@@ -78,7 +87,7 @@ mod tests {
             line.split(' ').map(|word| word.replace('@', dir.path().to_str().unwrap()).into()).collect()
         };
         let program = crate::command();
-        let attest = program.find_subcommand("attest").unwrap();
+        let attest = named_command(&program, &words("jurat --json attest verify"));
         for (typed, meant) in [
             ("@/*.txt", "@/a.txt @/b[1].TXT"),
             ("-r @/b[1].*", "-r @/b[1].TXT"),

@@ -129,9 +129,10 @@ fn search_all(
     arguments: &Arguments,
     search: &mut PhotoSearch,
 ) -> Result<Coverage, Failure> {
+    arguments.nodes(context)?;
     let offered = || -> Result<Anchor, Failure> {
         let Some(log) = &arguments.log else {
-            return Ok(context.history(arguments.node.as_deref().unwrap_or_default())?.into());
+            return Ok(context.history(context.nodes(&arguments.node)?)?.into());
         };
         let history =
             log_source::source_in(context, log)?.get("api/v1/council", jurat_council::MAX_HISTORY_BYTES)?;
@@ -152,15 +153,16 @@ fn search_all(
         if !verifier.trusts_anybody() {
             crate::shared::network::tell_once(ADMITTED);
         }
-        let places: Vec<OsString> = match (&arguments.log, remembered.or_else(|| arguments.node.clone())) {
-            (Some(log), _) => vec![log.clone()],
-            (None, nodes) => Servers::parse(&nodes.unwrap_or_default())
-                .map_err(Failure::Usage)?
-                .named()
-                .iter()
-                .map(Into::into)
-                .collect(),
-        };
+        let places: Vec<OsString> =
+            match (&arguments.log, remembered.or_else(|| context.nodes_if_any(&arguments.node))) {
+                (Some(log), _) => vec![log.clone()],
+                (None, nodes) => Servers::parse(&nodes.unwrap_or_default())
+                    .map_err(Failure::Usage)?
+                    .named()
+                    .iter()
+                    .map(Into::into)
+                    .collect(),
+            };
 
         let mut answers = Vec::new();
         for place in places {

@@ -86,13 +86,15 @@ impl<'a> Trust<'a> {
     }
 
     /// Returns the nodes of a log, if any are known.
-    fn nodes_of(&self, choice: &Choice<'a>) -> Option<&'a str> {
-        let given = self.arguments.node.as_deref();
+    fn nodes_of(&self, choice: &Choice<'a>) -> Option<String> {
+        let given = self.context.nodes_if_any(&self.arguments.node);
+        let given = given.as_deref();
         let variable = self.settings().node_of_environment.as_deref().filter(|_| choice.is_default);
         let remembered = choice.pin.and_then(|pin| pin.node.as_deref());
         let named = given.filter(|_| self.is_node_named()).or(self.council_url());
         // The default node may serve a log that is named but not pinned, which only --online takes for granted.
-        named.or(variable).or(remembered).or(given.filter(|_| self.arguments.online && choice.is_default))
+        let assumed = given.filter(|_| self.arguments.online && choice.is_default);
+        named.or(variable).or(remembered).or(assumed).map(Into::into)
     }
 
     fn names_signers(&self) -> bool {
@@ -254,7 +256,8 @@ impl<'a> Trust<'a> {
     /// Opens a log at the source that the flags name, or else at its own nodes.
     fn ask(&self, choice: &Choice<'a>, verifier: &mut Verifier, output: Output) -> Result<Log, Failure> {
         let remembered = choice.pin.and_then(|pin| pin.node.as_deref());
-        let node = self.nodes_of(choice);
+        let nodes = self.nodes_of(choice);
+        let node = nodes.as_deref();
         let (place, mut opened) = match (&self.arguments.registry, node) {
             (Some(log), _) => (log.as_os_str(), source_in(self.context, log)),
             (None, Some(node)) => (OsStr::new(node), node_source(self.context, node)),

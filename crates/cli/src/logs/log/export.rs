@@ -16,7 +16,7 @@ use crate::{
     shared::{
         context::Context,
         files,
-        log_source::{LogArguments, OpenedLog, redactions::warn_of_withheld},
+        log_source::{LogFlags, OpenedLog, redactions::warn_of_withheld},
         output::Output,
         signers::SignerArguments,
     },
@@ -32,7 +32,7 @@ pub(crate) struct Arguments {
     /// The directory to create
     out: PathBuf,
     #[command(flatten)]
-    log: LogArguments,
+    log: LogFlags,
     #[command(flatten)]
     signers: SignerArguments,
 }
@@ -53,8 +53,9 @@ pub(crate) struct Exported {
 
 pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let out = &arguments.out;
-    let anchor = context.required_target(&arguments.log.log, arguments.signers.read()?)?;
-    let log = arguments.log.open_signed(context, Some(anchor))?;
+    let source = arguments.log.resolve(context)?;
+    let anchor = context.required_target(&source.log, arguments.signers.read()?)?;
+    let log = source.open_signed(context, Some(anchor))?;
     fs::create_dir(out)
         .map_err(|error| Failure::io(out, &error, format!("can't make {}: {error}", names::shown(out))))?;
     let exported = copy(&log, out, output, &|| Ok(())).inspect_err(|_| {

@@ -18,6 +18,7 @@ use crate::{
     shared::{
         client::Client,
         context::Context,
+        defaults::TypedNode,
         log_source::{LogArguments, OpenedLog},
         output::Output,
         registry::history_for,
@@ -44,7 +45,7 @@ pub(crate) struct Arguments {
     source: SourceArguments,
     /// The node to submit to
     #[arg(long, value_name = "URL")]
-    node: String,
+    node: Vec<TypedNode>,
     /// Skip statements that would appear more trustworthy in the new log than in the old
     #[arg(long)]
     leave_out: bool,
@@ -75,7 +76,7 @@ struct ImportedEntries {
 }
 
 pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let client = context.writer(&arguments.node, TIMEOUT)?;
+    let client = context.writer(&context.nodes(&arguments.node)?, TIMEOUT)?;
     let (mut log, anchor) = arguments.source.open(context)?;
     let plan = Plan::of(&mut log, |log| arguments.source.replay(context, log, &anchor))?;
     let obstacles = plan.obstacles();

@@ -24,6 +24,7 @@ use crate::{
     shared::{
         client::Client,
         context::Context,
+        defaults::TypedNode,
         log_source::{OpenedLog, Tiles, tiles},
         output::Output,
         signers::{self, SignerArguments},
@@ -38,7 +39,7 @@ use crate::{
 pub(crate) struct Arguments {
     /// The node, such as http://127.0.0.1:8100
     #[arg(long, value_name = "URL")]
-    node: String,
+    node: Vec<TypedNode>,
     /// Number of entries to show
     #[arg(short = 'n', long, default_value_t = 10)]
     lines: u64,
@@ -205,10 +206,10 @@ struct ShownSubject {
 }
 
 pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let mut anchor =
-        context.target(Some(arguments.node.as_ref()), arguments.signers.read()?, Demand::History)?;
-    let client = context.client(&arguments.node, TIMEOUT)?;
-    let mut source = tiles(context, arguments.node.as_ref())?;
+    let nodes = context.nodes(&arguments.node)?;
+    let mut anchor = context.target(Some(nodes.as_ref()), arguments.signers.read()?, Demand::History)?;
+    let client = context.client(&nodes, TIMEOUT)?;
+    let mut source = tiles(context, nodes.as_ref())?;
     let runtime = crate::runtime()?;
 
     let mut next = None;
@@ -221,7 +222,7 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
             if let Some(anchor) = &mut anchor {
                 // An idle log needs no request for its history every second.
                 if from < size || next.is_none() || anchor.endorse(note).is_err() {
-                    signers::update(context, anchor, arguments.node.as_ref())?;
+                    signers::update(context, anchor, nodes.as_ref())?;
                     anchor.endorse(note)?;
                 }
             }

@@ -9,6 +9,8 @@ use crate::{
     Failure,
     shared::{
         client::{self, Client},
+        context::Context,
+        defaults::TypedNode,
         output::Output,
     },
 };
@@ -22,11 +24,11 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 pub(crate) struct Arguments {
     /// The node, such as http://127.0.0.1:8100
     #[arg(long, value_name = "URL")]
-    node: String,
+    node: Vec<TypedNode>,
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let client = client::for_recipient(&arguments.node, TIMEOUT)?;
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let client = client::for_recipient(&context.nodes(&arguments.node)?, TIMEOUT)?;
     let terms = crate::runtime()?.block_on(ask(&client))?;
     // These are for a writer who is about to send, not for publishing.
     let terms = MessageTermsJson { max_file: None, time: None, ..terms };

@@ -20,6 +20,7 @@ use crate::{
     mail::common::{received::Received, saved_files::make_dir, text::short_id},
     shared::{
         context::Context,
+        defaults::TypedNode,
         keys::{passphrase::PassphraseArguments, signer},
         operation_arguments::public_key,
         output::Output,
@@ -42,8 +43,8 @@ const TIMEOUT: Duration = Duration::from_mins(5);
 )]
 pub(crate) struct Arguments {
     /// A member's node, such as http://127.0.0.1:8100; repeat it to ask several, in case one withholds something
-    #[arg(long, value_name = "URL", required = true)]
-    node: Vec<String>,
+    #[arg(long, value_name = "URL")]
+    node: Vec<TypedNode>,
     /// The address to which you wrote, 64 hex digits
     #[arg(long, value_name = "ADDRESS", value_parser = public_key)]
     from: VerifyingKey,
@@ -79,7 +80,8 @@ struct AnswerJson {
     warning: Option<String>,
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let urls = context.each_node(&arguments.node)?;
     let key = match &arguments.key {
         Some(path) => signer::key_for_messages(path, &arguments.passphrase)?,
         None => arguments.words.read(true)?.key_for(&arguments.from),
@@ -87,7 +89,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let mut found = Found::default();
     let mut result = Ok(());
     // The time for opening depends on the reader's answers, so no node may see it between two requests.
-    let downloads: Vec<_> = arguments.node.iter().map(|node| Download::of(node, output)).collect();
+    let downloads: Vec<_> = urls.iter().map(|node| Download::of(node, output)).collect();
     for download in downloads {
         let opened = download.and_then(|download| found.open(download, &key));
         result = opened.inspect_err(|failure| output.complain(failure.message()));

@@ -26,6 +26,8 @@ use crate::{
         stamping::{Work, unknown},
     },
     shared::{
+        context::Context,
+        defaults::TypedNode,
         history::TypedNetwork,
         keys::{passphrase::PassphraseArguments, signer},
         operation_arguments::public_key,
@@ -48,8 +50,8 @@ use crate::{
 )]
 pub(crate) struct Arguments {
     /// The node, such as http://127.0.0.1:8100; repeat it to name further members, which prove that the address is still good, and keep a guest's message
-    #[arg(long, value_name = "URL", required = true)]
-    node: Vec<String>,
+    #[arg(long, value_name = "URL")]
+    node: Vec<TypedNode>,
     /// The recipient's address (64 hex digits), which its operator gets from `jurat dm address`
     #[arg(long, value_name = "ADDRESS", value_parser = public_key)]
     to: VerifyingKey,
@@ -122,12 +124,13 @@ impl DraftJson {
     }
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let urls = context.each_node(&arguments.node)?;
     // A mistake in the last file must show before anything is sent.
     let drafts = ContentArguments::each(arguments.text.as_deref(), &arguments.file);
     let contents = drafts.iter().map(ContentArguments::open).collect::<Result<Vec<_>, _>>()?;
     let (key, mut words) = arguments.signer()?;
-    let mut source = Sender::connect(arguments, key, output)?;
+    let mut source = Sender::connect(arguments, &urls, key, output)?;
     if let Some(limit) = source.hosts.iter().filter_map(|host| host.terms.max_file).max() {
         drafts.iter().try_for_each(|draft| draft.check_length(limit))?;
     }
@@ -161,10 +164,15 @@ struct Sender<'a> {
 }
 
 impl<'a> Sender<'a> {
-    fn connect(arguments: &'a Arguments, key: SigningKey, output: Output) -> Result<Self, Failure> {
+    fn connect(
+        arguments: &'a Arguments,
+        urls: &'a [String],
+        key: SigningKey,
+        output: Output,
+    ) -> Result<Self, Failure> {
         let work = Work { threads: arguments.threads, max_effort: arguments.max_effort, attempts: 0, output };
         let Arguments { to, network, .. } = *arguments;
-        let mut nodes: Vec<_> = arguments.node.iter().map(|url| Asked::new(url, &to, output)).collect();
+        let mut nodes: Vec<_> = urls.iter().map(|url| Asked::new(url, &to, output)).collect();
         if recipient::check(&nodes, &to, network, output)? {
             leave_out_other_members(&mut nodes);
         }

@@ -7,7 +7,7 @@ use jurat_client::bulletin_json::TopicsJson;
 
 use crate::{
     Failure,
-    shared::{context::Context, output::Output},
+    shared::{context::Context, defaults::TypedNode, output::Output},
 };
 
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -19,11 +19,11 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 pub(crate) struct Arguments {
     /// The node, such as http://127.0.0.1:8100
     #[arg(long, value_name = "URL")]
-    node: String,
+    node: Vec<TypedNode>,
 }
 
 pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let client = context.client(&arguments.node, TIMEOUT)?;
+    let client = context.client(&context.nodes(&arguments.node)?, TIMEOUT)?;
     crate::runtime()?.block_on(async {
         let mut after = String::new();
         loop {

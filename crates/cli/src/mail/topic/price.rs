@@ -29,7 +29,7 @@ pub(crate) struct Arguments {
 }
 
 pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let client = context.client(&arguments.at.node, TIMEOUT)?;
+    let client = context.client(&context.nodes(&arguments.at.node)?, TIMEOUT)?;
     let price = crate::runtime()?.block_on(ask(&client, &arguments.at.id(), arguments.sender.as_ref()))?;
     output.result(&price, || price.stamp.describe());
     Ok(())

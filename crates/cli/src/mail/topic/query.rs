@@ -41,7 +41,7 @@ pub(crate) struct Arguments {
 }
 
 pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let client = context.client(&arguments.at.node, TIMEOUT)?;
+    let client = context.client(&context.nodes(&arguments.at.node)?, TIMEOUT)?;
     let fields = [
         ("equals", &arguments.equals),
         ("starts_with", &arguments.starts_with),

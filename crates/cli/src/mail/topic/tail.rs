@@ -31,7 +31,7 @@ pub(crate) struct Arguments {
 }
 
 pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let client = context.client(&arguments.at.node, TIMEOUT)?;
+    let client = context.client(&context.nodes(&arguments.at.node)?, TIMEOUT)?;
     let topic = arguments.at.id();
     let most = arguments.count.unwrap_or(usize::MAX);
     crate::runtime()?.block_on(async {

@@ -26,6 +26,7 @@ use crate::{
         client::Client,
         confirmation::confirm,
         context::Context,
+        defaults::TypedNode,
         history::fetch_history,
         node_dir::NodeDir,
         output::Output,
@@ -49,7 +50,7 @@ pub(crate) struct Arguments {
     proposal: Vec<TypedProposal>,
     /// A member's node, such as http://127.0.0.1:8100
     #[arg(long, value_name = "URL")]
-    node: String,
+    node: Vec<TypedNode>,
     /// Stop waiting for the new epoch after this many seconds without progress
     #[arg(long, default_value_t = 60, value_name = "SECONDS")]
     timeout: u64,
@@ -64,7 +65,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let timeout = Duration::from_secs(arguments.timeout);
-    let client = context.writer(&arguments.node, timeout.max(REQUEST_TIMEOUT))?;
+    let client = context.writer(&context.nodes(&arguments.node)?, timeout.max(REQUEST_TIMEOUT))?;
     let proposals = arguments.proposal.iter().map(|proposal| proposal.find_at(Some(client.clone())));
     let proposals: Vec<_> = proposals.collect::<Result<_, _>>()?;
     let runtime = crate::runtime()?;

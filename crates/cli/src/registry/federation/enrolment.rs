@@ -20,6 +20,7 @@ use crate::{
     registry::operation::{AskArguments, ask_with_requests, client_of, history_of},
     shared::{
         context::Context,
+        defaults::TypedNode,
         keys::{key_names::hex, passphrase::PassphraseArguments, signer},
         operation_arguments::{By, federation_id, public_key},
         output::Output,
@@ -43,10 +44,10 @@ pub(crate) struct RequestArguments {
     federation: FederationId,
     /// Your key file, the public half of a key in ssh-agent, or a guest's directory
     #[arg(short = 'k', long, value_name = "FILE")]
-    key: PathBuf,
+    key: Option<PathBuf>,
     /// A node of the network, such as http://127.0.0.1:8100
-    #[arg(long, value_name = "URL", required_unless_present = "council")]
-    node: Option<String>,
+    #[arg(long, value_name = "URL")]
+    node: Vec<TypedNode>,
     /// The network, for offline use: council.json, genesis.json or a directory with one of them
     #[arg(short = 'c', long, value_name = "SOURCE")]
     council: Option<OsString>,
@@ -76,7 +77,9 @@ pub(super) fn request(
     arguments: &RequestArguments,
     output: Output,
 ) -> Result<(), Failure> {
-    let RequestArguments { federation, key: path, node, council, out, passphrase } = arguments;
+    let RequestArguments { federation, key, node, council, out, passphrase } = arguments;
+    let path = context.attestor_key(key.as_ref())?;
+    let node = if council.is_some() { context.nodes_if_any(node) } else { Some(context.nodes(node)?) };
     let signer = signer::open(path, passphrase)?;
     let name = signer.vkey()?.name().clone();
     let key = signer.verifying_key();
@@ -190,8 +193,8 @@ pub(super) fn add(context: &Context, arguments: &AddArguments, output: Output) -
         let keys: Vec<_> =
             requests.iter().map(|request| request.key).chain(signers.iter().copied()).collect();
         let act = Act::AddAttestors { keys: sorted(&keys) };
-        ask_with_requests(context, &by.federation, act, requests, ask, output)?;
-        until.map_or(Ok(()), |until| expiry::set(context, &by.federation, &keys, until, ask, output))
+        ask_with_requests(context, by.federation(context)?, act, requests, ask, output)?;
+        until.map_or(Ok(()), |until| expiry::set(context, by.federation(context)?, &keys, until, ask, output))
     };
     if signers.is_empty() && requests.is_empty() {
         Err(Failure::Rejected("no request is new, so nothing has changed".into()))
@@ -213,7 +216,7 @@ fn new_requests(
     let network = ask.history(context)?.genesis().network();
     let mut requests = BTreeMap::new();
     for (path, file) in files {
-        check_addressee(file, network, &by.federation)
+        check_addressee(file, network, by.federation(context)?)
             .map_err(|reason| Failure::Rejected(format!("{path} {reason}")))?;
         requests.insert(hex(&file.request.key), (path, &file.request));
     }
@@ -222,7 +225,7 @@ fn new_requests(
         if ask.rules(context)? < RulesVersion::FIFTH.number() {
             return Err(Failure::Rejected(NEEDS_LATER_RULES.into()));
         }
-        for known in OpenRegistry::Node(client).attestors(&by.federation)?.answer.attestors {
+        for known in OpenRegistry::Node(client).attestors(by.federation(context)?)?.answer.attestors {
             if let Some((path, _)) = requests.remove(&known.key) {
                 if until.is_some() && known.revoked_at.is_none() {
                     return Err(Failure::Rejected(format!(

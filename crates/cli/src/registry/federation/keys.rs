@@ -45,7 +45,7 @@ pub(crate) struct AddArguments {
 pub(super) fn add(context: &Context, arguments: &AddArguments, output: Output) -> Result<(), Failure> {
     let group = arguments.team.clone().map_or(KeyGroup::Admin, KeyGroup::Team);
     let act = Act::ChangeKeys { group, add: sorted(&arguments.added), threshold: arguments.threshold };
-    ask(context, &arguments.by.federation, act, &arguments.ask, output)
+    ask(context, arguments.by.federation(context)?, act, &arguments.ask, output)
 }
 
 /// Rotate a key; only the old and new keys must sign
@@ -71,9 +71,9 @@ pub(crate) struct RotateArguments {
 }
 
 pub(super) fn rotate(context: &Context, arguments: &RotateArguments, output: Output) -> Result<(), Failure> {
-    let old = arguments.old.find(arguments.ask.client(context)?, &arguments.by.federation)?;
+    let old = arguments.old.find(arguments.ask.client(context)?, arguments.by.federation(context)?)?;
     let rotation = Rotation { old, new: arguments.new, grace_until: arguments.grace.end() };
-    ask(context, &arguments.by.federation, Act::RotateKey(rotation.into()), &arguments.ask, output)
+    ask(context, arguments.by.federation(context)?, Act::RotateKey(rotation.into()), &arguments.ask, output)
 }
 
 /// Retire a key; its earlier signatures stay trusted
@@ -163,7 +163,7 @@ pub(super) fn retire(context: &Context, arguments: &RetireArguments, output: Out
         // An absurd number of days must stay a time that can be encoded, and that the registry refuses.
         RevocationTerms::GraceUntil(grace_until.min(OrderedTime(u64::MAX / 2))).revoke(key)
     };
-    ask(context, &end.by.federation, act, &end.ask, output)
+    ask(context, end.by.federation(context)?, act, &end.ask, output)
 }
 
 pub(super) fn revoke(context: &Context, arguments: &RevokeArguments, output: Output) -> Result<(), Failure> {
@@ -187,13 +187,13 @@ pub(super) fn revoke(context: &Context, arguments: &RevokeArguments, output: Out
     let with_successors = !(*keep_successors || is_own_rotation);
     retirement.tell(with_successors, output);
     let act = RevocationTerms::at_once(Some(since), with_successors).revoke(key);
-    ask(context, &end.by.federation, act, &end.ask, output)
+    ask(context, end.by.federation(context)?, act, &end.ask, output)
 }
 
 impl EndArguments {
     /// Returns the named key, and what the node knows about it, if one is named.
     fn look_up(&self, context: &Context) -> Result<(VerifyingKey, Retirement), Failure> {
-        let (client, federation) = (self.ask.client(context)?, &self.by.federation);
+        let (client, federation) = (self.ask.client(context)?, self.by.federation(context)?);
         let key = self.revoked.find(client.clone(), federation)?;
         let retirement = client.map(|client| Retirement::of(&OpenRegistry::Node(client), &key));
         Ok((key, retirement.transpose()?.unwrap_or_default()))

@@ -9,7 +9,7 @@ use crate::{
     shared::{
         context::Context,
         output::{Output, table},
-        registry::RegistryArguments,
+        registry::RegistrySource,
     },
 };
 
@@ -18,7 +18,7 @@ use crate::{
 #[command(after_help = "Example: jurat federation list --node http://127.0.0.1:8100")]
 pub(crate) struct Arguments {
     #[command(flatten)]
-    registry: RegistryArguments,
+    registry: RegistrySource,
 }
 
 pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {

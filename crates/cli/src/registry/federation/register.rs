@@ -113,7 +113,8 @@ pub(super) fn configure(
                 let message = "without --node give all of --name, --min-teams and --witness";
                 return Err(Failure::Usage(message.into()));
             };
-            let known: AsOf<FederationShown> = ask_node(&client, &Query::Federation(by.federation.clone()))?;
+            let known: AsOf<FederationShown> =
+                ask_node(&client, &Query::Federation(by.federation(context)?.clone()))?;
             let FederationShown { name: known_name, min_team_count, requires_external_witness, .. } =
                 known.answer;
             (
@@ -125,7 +126,13 @@ pub(super) fn configure(
     };
     let mut settings = Settings::new(name).with_min_team_count(min_teams).map_err(usage)?;
     settings.requires_external_witness = witness;
-    ask(context, &by.federation, Act::Configure(settings.with_recovery(*recoverable)), asking, output)
+    ask(
+        context,
+        by.federation(context)?,
+        Act::Configure(settings.with_recovery(*recoverable)),
+        asking,
+        output,
+    )
 }
 
 /// Dissolve a federation permanently
@@ -145,5 +152,5 @@ pub(super) fn dissolve(
     arguments: &DissolveArguments,
     output: Output,
 ) -> Result<(), Failure> {
-    ask(context, &arguments.by.federation, Act::Dissolve, &arguments.ask, output)
+    ask(context, arguments.by.federation(context)?, Act::Dissolve, &arguments.ask, output)
 }

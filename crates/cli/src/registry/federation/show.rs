@@ -11,7 +11,7 @@ use crate::{
     Failure,
     shared::{
         context::Context, keys::key_names::KeyNames, operation_arguments::federation_id, output::Output,
-        registry::RegistryArguments,
+        registry::RegistrySource,
     },
 };
 
@@ -23,7 +23,7 @@ pub(crate) struct Arguments {
     #[arg(value_parser = federation_id)]
     federation: FederationId,
     #[command(flatten)]
-    registry: RegistryArguments,
+    registry: RegistrySource,
 }
 
 /// A federation, as `--json` prints it.

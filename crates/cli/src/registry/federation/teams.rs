@@ -40,7 +40,7 @@ pub(super) fn add(context: &Context, arguments: &AddArguments, output: Output) -
     let keys = KeySet::new(arguments.members.iter().copied(), arguments.threshold)
         .map_err(|error| Failure::Usage(error.to_string()))?;
     let team = NewTeam { id: arguments.team.clone(), keys };
-    ask(context, &arguments.by.federation, Act::AddTeam(team), &arguments.ask, output)
+    ask(context, arguments.by.federation(context)?, Act::AddTeam(team), &arguments.ask, output)
 }
 
 /// Arguments that select a team.
@@ -89,6 +89,12 @@ pub(super) fn disable(
 
 impl Switched {
     fn set(&self, context: &Context, active: bool, output: Output) -> Result<(), Failure> {
-        ask(context, &self.by.federation, Act::SetTeam { team: self.team.clone(), active }, &self.ask, output)
+        ask(
+            context,
+            self.by.federation(context)?,
+            Act::SetTeam { team: self.team.clone(), active },
+            &self.ask,
+            output,
+        )
     }
 }

@@ -36,6 +36,7 @@ use crate::{
     shared::{
         client::{Client, LoggedReceipt},
         context::Context,
+        defaults::TypedNode,
         files::write_receipt,
         history::{fetch_history, read_history},
         keys::{key_names::hex, passphrase::PassphraseArguments, signer},
@@ -57,8 +58,8 @@ pub(crate) struct AskArguments {
     #[arg(short = 'k', long = "key", value_name = "FILE")]
     keys: Vec<PathBuf>,
     /// The node to submit to, such as http://127.0.0.1:8100
-    #[arg(long, value_name = "URL", required_unless_present = "sign_only")]
-    pub(crate) node: Option<String>,
+    #[arg(long, value_name = "URL")]
+    node: Vec<TypedNode>,
     /// Write the operation to a file for others to sign, instead of submitting it
     #[arg(long, value_name = "FILE", conflicts_with_all = ["receipt", "policy"])]
     pub(crate) sign_only: Option<PathBuf>,
@@ -148,10 +149,19 @@ struct Taken {
 }
 
 impl AskArguments {
+    /// Returns the command's nodes. Only an operation that goes into a file may have none.
+    pub(crate) fn nodes(&self, context: &Context) -> Result<Option<String>, Failure> {
+        if self.sign_only.is_some() {
+            Ok(context.nodes_if_any(&self.node))
+        } else {
+            context.nodes(&self.node).map(Some)
+        }
+    }
+
     /// Returns the command's one client, if a node is named.
     pub(crate) fn client(&self, context: &Context) -> Result<Option<Client>, Failure> {
         let connect = || {
-            let Some(client) = client_of(context, self.node.as_deref())? else { return Ok(None) };
+            let Some(client) = client_of(context, self.nodes(context)?.as_deref())? else { return Ok(None) };
             // A node of another network would give misleading answers long before anything is signed.
             self.keys.iter().try_for_each(|key| signer::check_node(key, &client))?;
             Ok(Some(client))
@@ -185,7 +195,7 @@ impl AskArguments {
 
     /// Fails if the node's rules are older than the fourth. Without a node, the rules in force are not known.
     pub(crate) fn require_fourth_rules(&self, context: &Context, what: &str) -> Result<(), Failure> {
-        if self.node.is_some() { require_fourth_rules(self.rules(context)?, what) } else { Ok(()) }
+        if self.nodes(context)?.is_some() { require_fourth_rules(self.rules(context)?, what) } else { Ok(()) }
     }
 
     /// Reads the key of a command that takes exactly one.
@@ -229,8 +239,8 @@ impl AskArguments {
                 advise_on_other_files(file, output);
                 Ok(())
             }
-            (None, Some(_)) => {
-                let node = self.node.as_deref().unwrap_or_default();
+            (None, _) => {
+                let node = &context.nodes(&self.node)?;
                 let admins = if file.has_federation() { &self.keys[..] } else { &[] };
                 submit(
                     context,
@@ -242,7 +252,6 @@ impl AskArguments {
                     output,
                 )
             }
-            (None, None) => Err(Failure::Usage("say where it goes: --node URL, or --sign-only FILE".into())),
         }
     }
 
@@ -254,8 +263,9 @@ impl AskArguments {
     /// Returns the history in `--council`, or else the pinned one that applies.
     fn trusted_history(&self, context: &Context) -> Result<Option<CouncilHistory>, Failure> {
         let typed = self.council.as_ref().map(read_history).transpose()?;
+        let nodes = self.nodes(context)?;
         let anchor =
-            context.target(self.node.as_deref().map(OsStr::new), typed.map(Into::into), Demand::History)?;
+            context.target(nodes.as_deref().map(OsStr::new), typed.map(Into::into), Demand::History)?;
         Ok(anchor.and_then(|anchor| anchor.history().cloned()))
     }
 

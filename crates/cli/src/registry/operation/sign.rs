@@ -14,7 +14,7 @@ use super::{
 use crate::{
     Failure,
     shared::{
-        context::Context, files, keys::passphrase::PassphraseArguments, output::Output,
+        context::Context, defaults::TypedNode, files, keys::passphrase::PassphraseArguments, output::Output,
         registry::OpenRegistry,
     },
 };
@@ -33,7 +33,7 @@ pub(crate) struct Arguments {
     keys: Vec<PathBuf>,
     /// Ask this node whose signatures are still missing, and whether the operation can still pass
     #[arg(long, value_name = "URL")]
-    node: Option<String>,
+    node: Vec<TypedNode>,
     /// If the operation's sequence number is used up, give it the next one; everybody must then sign again
     #[arg(long, requires = "node")]
     renew: bool,
@@ -45,7 +45,8 @@ pub(crate) struct Arguments {
 }
 
 pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let client = arguments.node.as_deref().map(|node| context.client(node, TIMEOUT)).transpose()?;
+    let client =
+        context.nodes_if_any(&arguments.node).map(|node| context.client(&node, TIMEOUT)).transpose()?;
     let mut file = OperationFile::read(&arguments.file)?;
     let former = file.operation().sequence;
     if let Some(client) = client.as_ref().filter(|_| arguments.renew) {

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     Failure,
-    shared::{context::Context, keys::passphrase::PassphraseArguments, output::Output},
+    shared::{context::Context, defaults::TypedNode, keys::passphrase::PassphraseArguments, output::Output},
 };
 
 /// Time limit for a submission. It is longer than a node waits, so that the node reports why there is no
@@ -30,7 +30,7 @@ pub(crate) struct Arguments {
     files: Vec<PathBuf>,
     /// The node to submit to, such as http://127.0.0.1:8100
     #[arg(long, value_name = "URL")]
-    node: String,
+    node: Vec<TypedNode>,
     /// Where to keep the receipt [default: the first FILE, with .jurat]
     #[arg(long, value_name = "FILE")]
     receipt: Option<PathBuf>,
@@ -45,8 +45,9 @@ pub(crate) struct Arguments {
 }
 
 pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let nodes = context.nodes(&arguments.node)?;
     // A mistyped URL is reported before a passphrase is asked for.
-    context.client(&arguments.node, TIMEOUT)?;
+    context.client(&nodes, TIMEOUT)?;
     let [first, copies @ ..] = arguments.files.as_slice() else {
         return Err(Failure::Usage("no operation given".into()));
     };
@@ -71,13 +72,5 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     sign(&mut file, &arguments.signers, &arguments.passphrase)?;
 
     let receipt = arguments.receipt.clone().unwrap_or_else(|| receipt_path(first));
-    submit(
-        context,
-        &file,
-        Origin::File(first),
-        &arguments.node,
-        Some(&receipt),
-        arguments.policy.as_deref(),
-        output,
-    )
+    submit(context, &file, Origin::File(first), &nodes, Some(&receipt), arguments.policy.as_deref(), output)
 }

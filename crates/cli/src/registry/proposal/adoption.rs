@@ -66,6 +66,7 @@ pub(super) fn require_preparation(
     output: Output,
 ) -> Result<(), Failure> {
     let Arguments { by, team, affects, ask, .. } = arguments;
+    let (own, team) = (by.federation(context)?, context.team(team.as_ref())?);
     let Some(client) = ask.client(context)? else { return Ok(()) };
     let Summary { rules: in_force, .. } = ask_node(&client, &Query::Summary)?.answer;
     if in_force >= rules.number() && ask.sign_only.is_none() {
@@ -79,7 +80,7 @@ pub(super) fn require_preparation(
 
     let has_team = team.is_some() && !ask.is_by_node_alone();
     let failure = if team.is_some() { Failure::Rejected } else { Failure::Usage };
-    let named = [&by.federation].into_iter().chain(affects.iter().filter(|id| **id != by.federation));
+    let named = [own].into_iter().chain(affects.iter().filter(|id| *id != own));
     let named = named.map(|id| Ok(ask_node(&client, &Query::Federation(id.clone()))?.answer));
     let named: Vec<FederationShown> = named.collect::<Result<_, Failure>>()?;
     // A file may be signed before the others are ready.

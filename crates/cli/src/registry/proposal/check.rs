@@ -23,7 +23,7 @@ use crate::{
         context::Context,
         keys::key_names::KeyNames,
         output::Output,
-        registry::{OpenRegistry, RegistryArguments, TypedProposal},
+        registry::{OpenRegistry, RegistrySource, TypedProposal},
     },
 };
 
@@ -36,7 +36,7 @@ pub(crate) struct Arguments {
     #[arg(value_parser = TypedProposal::new)]
     proposal: TypedProposal,
     #[command(flatten)]
-    registry: RegistryArguments,
+    registry: RegistrySource,
 }
 
 /// The state of a proposal, as `--json` prints it.

@@ -98,9 +98,10 @@ impl Arguments {
         let is_motion = !matches!(Motion::read(draft, RulesVersion::FIFTH), Ok(None));
         // Without a node, the rules in force are not known.
         let is_vote = is_motion
-            && (self.ask.node.is_none() || self.ask.rules(context)? >= RulesVersion::FIFTH.number());
-        match &self.team {
-            Some(team) if !(is_vote && self.ask.is_by_node_alone()) => Ok(team.clone()),
+            && (self.ask.nodes(context)?.is_none()
+                || self.ask.rules(context)? >= RulesVersion::FIFTH.number());
+        match context.team(self.team.as_ref())? {
+            Some(team) if !(is_vote && self.ask.is_by_node_alone()) => Ok(team),
             _ if is_vote => Ok(TeamId::none()),
             _ if is_motion => Err(Failure::Usage(
                 "this council's rules need a --team, and a quorum named with --affects; version 5 needs neither ('jurat \
@@ -111,8 +112,9 @@ impl Arguments {
     }
 
     /// Returns the number of these federations that the proposal affects.
-    fn affected_among(&self, federations: &[FederationId]) -> usize {
-        federations.iter().filter(|id| **id == self.by.federation || self.affects.contains(id)).count()
+    fn affected_among(&self, context: &Context, federations: &[FederationId]) -> Result<usize, Failure> {
+        let own = self.by.federation(context)?;
+        Ok(federations.iter().filter(|id| *id == own || self.affects.contains(id)).count())
     }
 }
 
@@ -206,7 +208,7 @@ struct What {
     #[arg(long, value_name = "FEDERATION", value_parser = federation_id, group = "what")]
     council_remove: Option<FederationId>,
     /// Erase an attestation or a refused entry from all members' disks, for ever; repeatable
-    #[arg(long, value_name = "INDEX", group = "what", requires = "node")]
+    #[arg(long, value_name = "INDEX", group = "what")]
     erase: Vec<jurat_log::LeafIndex>,
 }
 
@@ -302,7 +304,8 @@ fn must_reclaim_votes(context: &Context, arguments: &Arguments) -> Result<bool, 
     let Some(client) = arguments.ask.client(context)? else { return Ok(false) };
 
     let summary = ask_node::<Summary>(&client, &Query::Summary)?.answer;
-    let has_quorum = arguments.affected_among(&summary.council) >= jurat_pbft::quorum(summary.council.len());
+    let has_quorum =
+        arguments.affected_among(context, &summary.council)? >= jurat_pbft::quorum(summary.council.len());
     Ok(summary.rules < RulesVersion::FOURTH.number() && !has_quorum)
 }
 
@@ -314,7 +317,7 @@ fn check_price(context: &Context, effort: u32, arguments: &Arguments, output: Ou
     possible.map_err(|error| Failure::Usage(format!("--bulletin-price: {error}")))?;
     let Some(client) = client else { return Ok(()) };
     let Summary { council, rules, .. } = ask_node(&client, &Query::Summary)?.answer;
-    let affected = arguments.affected_among(&council);
+    let affected = arguments.affected_among(context, &council)?;
     let needed = jurat_pbft::quorum(council.len());
     if rules < RulesVersion::FIFTH.number() && affected < needed {
         output.complain(&format!(
@@ -362,7 +365,11 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     }
     let (action, payload) = if must_reclaim_votes(context, arguments)? {
         (ActionType::new(RECLAIM_VOTES).map_err(Failure::internal)?, Vec::new())
-    } else if let Some(node) = arguments.ask.node.as_ref().filter(|_| !arguments.what.erase.is_empty()) {
+    } else if !arguments.what.erase.is_empty() {
+        let node = &arguments
+            .ask
+            .nodes(context)?
+            .ok_or_else(|| Failure::Usage("--erase needs --node, which has the entries".into()))?;
         arguments.ask.require_fourth_rules(context, "an erasure")?;
         let tombstones =
             crate::shared::log_source::redactions::tombstones_at(node, &arguments.what.erase, output)?;
@@ -373,7 +380,7 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     let draft = arguments.draft(context, action, payload)?;
     let id = ask_with_requests(
         context,
-        &arguments.by.federation,
+        arguments.by.federation(context)?,
         Act::Propose(draft),
         &[],
         &arguments.ask,

@@ -38,7 +38,7 @@ impl About {
         output: Output,
     ) -> Result<(), Failure> {
         let proposal = self.proposal.find_at(self.ask.client(context)?)?;
-        ask(context, &self.by.federation, act(proposal), &self.ask, output)
+        ask(context, self.by.federation(context)?, act(proposal), &self.ask, output)
     }
 }
 
@@ -75,11 +75,6 @@ impl Answer {
                 output,
             )?;
         } else {
-            let unnamed = || {
-                Failure::Usage(
-                    "say which federation you act for: --as FEDERATION, with its admin keys as --key".into(),
-                )
-            };
             let act = match teams {
                 None => Act::Reject { proposal },
                 Some(teams) if teams.is_empty() && known.is_some() && vote.is_none() => {
@@ -93,7 +88,7 @@ impl Answer {
                 }
                 Some(teams) => Act::Approve { proposal, teams },
             };
-            ask(context, self.federation.as_ref().ok_or_else(unnamed)?, act, &self.ask, output)?;
+            ask(context, context.federation(self.federation.as_ref())?, act, &self.ask, output)?;
         }
 
         // The answer is in the log, so the command has succeeded whatever happens here.
@@ -108,7 +103,11 @@ impl Answer {
             return Ok(None);
         }
         let Some(client) = self.ask.client(context)? else {
-            return self.federation.is_none().then(|| self.ask.only_key()).transpose();
+            return context
+                .federation_if_any(self.federation.as_ref())?
+                .is_none()
+                .then(|| self.ask.only_key())
+                .transpose();
         };
         let Some(vote) = vote else { return Ok(None) };
         // Reading the key may ask for its passphrase, so this is avoided where every member has a federation.
@@ -178,7 +177,7 @@ pub(crate) struct WitnessArguments {
     about: About,
     /// The team that witnesses
     #[arg(long, value_parser = team_id)]
-    team: TeamId,
+    team: Option<TeamId>,
 }
 
 pub(super) fn approve(
@@ -187,6 +186,9 @@ pub(super) fn approve(
     output: Output,
 ) -> Result<(), Failure> {
     let mut teams = arguments.teams.clone();
+    if teams.is_empty() {
+        teams.extend(context.team(None)?);
+    }
     teams.sort_unstable();
     teams.dedup();
     arguments.answer.give(context, Some(teams), output)
@@ -209,6 +211,7 @@ pub(super) fn witness(
     arguments: &WitnessArguments,
     output: Output,
 ) -> Result<(), Failure> {
-    let team = arguments.team.clone();
+    let unnamed = || Failure::Usage("say which team witnesses: --team TEAM".into());
+    let team = context.team(arguments.team.as_ref())?.ok_or_else(unnamed)?;
     arguments.about.ask(context, |proposal| Act::Witness { proposal, team }, output)
 }

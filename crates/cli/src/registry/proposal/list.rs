@@ -10,7 +10,7 @@ use crate::{
         context::Context,
         operation_arguments::federation_id,
         output::{Output, table},
-        registry::RegistryArguments,
+        registry::RegistrySource,
     },
 };
 
@@ -31,7 +31,7 @@ pub(crate) struct Arguments {
     #[arg(short = 'n', long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..))]
     limit: u32,
     #[command(flatten)]
-    registry: RegistryArguments,
+    registry: RegistrySource,
 }
 
 pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {

@@ -19,7 +19,7 @@ use crate::{
         context::Context,
         keys::key_names::{KeyNames, hex},
         output::Output,
-        registry::{RegistryArguments, TypedProposal},
+        registry::{RegistrySource, TypedProposal},
     },
 };
 
@@ -31,7 +31,7 @@ pub(crate) struct Arguments {
     #[arg(value_parser = TypedProposal::new)]
     proposal: TypedProposal,
     #[command(flatten)]
-    registry: RegistryArguments,
+    registry: RegistrySource,
 }
 
 pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {

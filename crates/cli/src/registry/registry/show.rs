@@ -7,7 +7,7 @@ use jurat_trust::FederationId;
 
 use crate::{
     Failure,
-    shared::{context::Context, output::Output, registry::RegistryArguments},
+    shared::{context::Context, output::Output, registry::RegistrySource},
 };
 
 /// Show the registry's size, the council and the policy in force
@@ -15,7 +15,7 @@ use crate::{
 #[command(after_help = "Example: jurat registry show --node http://127.0.0.1:8100")]
 pub(crate) struct Arguments {
     #[command(flatten)]
-    registry: RegistryArguments,
+    registry: RegistrySource,
 }
 
 pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {

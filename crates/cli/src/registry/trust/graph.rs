@@ -6,7 +6,7 @@ use clap::Args;
 
 use crate::{
     Failure,
-    shared::{context::Context, files, output::Output, registry::RegistryArguments},
+    shared::{context::Context, files, output::Output, registry::RegistrySource},
 };
 
 /// Draw the graph of trust, with flagged pairs marked
@@ -23,7 +23,7 @@ pub(crate) struct Arguments {
     #[arg(short, long, alias = "output", value_name = "FILE")]
     out: Option<PathBuf>,
     #[command(flatten)]
-    registry: RegistryArguments,
+    registry: RegistrySource,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]

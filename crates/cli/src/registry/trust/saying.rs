@@ -65,7 +65,7 @@ pub(super) fn establish(
     if known.is_some() && arguments.score.is_some() {
         output.complain("there is trust already, so --score has no effect: use 'jurat trust set'");
     }
-    if relationship.is_some() && said.is_none() && arguments.ask.node.is_none() {
+    if relationship.is_some() && said.is_none() && arguments.ask.nodes(context)?.is_none() {
         output.complain("this lets it witness, even if existing trust does not: say --may-witness or --no-witness, or give --node");
     }
     let act = Act::EstablishTrust {
@@ -75,13 +75,13 @@ pub(super) fn establish(
         witness_allowed: said.or(known.map(|known| known.witness_allowed)).unwrap_or(true),
         score: arguments.score.map_or_else(|| score("5000"), Ok).map_err(Failure::Usage)?,
     };
-    ask(context, &arguments.by.federation, act, &arguments.ask, output)
+    ask(context, arguments.by.federation(context)?, act, &arguments.ask, output)
 }
 
 /// Returns the existing trust. The operation's sequence makes sure that nobody changes it in the meantime.
 fn known_trust(context: &Context, arguments: &EstablishArguments) -> Result<Option<TrustShown>, Failure> {
     let Some(client) = arguments.ask.client(context)? else { return Ok(None) };
-    let (source, target) = (Some(arguments.by.federation.clone()), Some(arguments.target.clone()));
+    let (source, target) = (Some(arguments.by.federation(context)?.clone()), Some(arguments.target.clone()));
     let query = Query::Trust { source, target, skip: 0, limit: 1 };
     let page: AsOf<TrustPage> = ask_node(&client, &query)?;
     Ok(page.answer.trust.into_iter().next())
@@ -121,7 +121,7 @@ pub(super) fn record(context: &Context, arguments: &RecordArguments, output: Out
     } else {
         Act::RecordInteraction { target, successful }
     };
-    ask(context, &arguments.by.federation, act, &arguments.ask, output)
+    ask(context, arguments.by.federation(context)?, act, &arguments.ask, output)
 }
 
 /// Set a trust score directly, up to its earned cap
@@ -144,5 +144,5 @@ pub(crate) struct SetArguments {
 
 pub(super) fn set(context: &Context, arguments: &SetArguments, output: Output) -> Result<(), Failure> {
     let act = Act::SetScore { target: arguments.target.clone(), score: arguments.score };
-    ask(context, &arguments.by.federation, act, &arguments.ask, output)
+    ask(context, arguments.by.federation(context)?, act, &arguments.ask, output)
 }

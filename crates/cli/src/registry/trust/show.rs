@@ -10,7 +10,7 @@ use crate::{
         context::Context,
         operation_arguments::federation_id,
         output::{Output, table},
-        registry::RegistryArguments,
+        registry::RegistrySource,
     },
 };
 
@@ -25,7 +25,7 @@ pub(crate) struct Arguments {
     #[arg(long = "in", id = "in", value_name = "FEDERATION", value_parser = federation_id)]
     target: Option<FederationId>,
     #[command(flatten)]
-    registry: RegistryArguments,
+    registry: RegistrySource,
 }
 
 pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {

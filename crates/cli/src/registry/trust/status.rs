@@ -14,7 +14,7 @@ use crate::{
         context::Context,
         operation_arguments::{federation_id, time},
         output::Output,
-        registry::RegistryArguments,
+        registry::RegistrySource,
     },
 };
 
@@ -39,7 +39,7 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "TIME", value_parser = time)]
     on: Option<OrderedTime>,
     #[command(flatten)]
-    registry: RegistryArguments,
+    registry: RegistrySource,
 }
 
 pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {

@@ -11,7 +11,7 @@ use crate::{
         context::Context,
         operation_arguments::federation_id,
         output::{Output, table},
-        registry::RegistryArguments,
+        registry::RegistrySource,
     },
 };
 
@@ -31,7 +31,7 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "SCORE", value_parser = score)]
     least: Option<Score>,
     #[command(flatten)]
-    registry: RegistryArguments,
+    registry: RegistrySource,
 }
 
 pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {

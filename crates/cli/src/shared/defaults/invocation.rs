@@ -1,10 +1,14 @@
 //! The facts about a command line that decide how the pins apply.
 
-use std::{ffi::OsStr, path::PathBuf};
+use std::{ffi::OsStr, path::PathBuf, sync::OnceLock};
 
 use jurat_client::Servers;
+use jurat_trust::FederationId;
 
-use crate::shared::needs::{Access, Needs};
+use crate::{
+    Failure,
+    shared::needs::{Access, Needs},
+};
 
 /// The way in which a command got its nodes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -22,13 +26,17 @@ pub(crate) enum Naming {
     Implied,
 }
 
-/// A command as it was typed and completed.
+/// A command as it was typed, with the defaults that apply to it.
 #[derive(Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a fact about the flags")]
 pub(crate) struct Invocation {
     pub(crate) needs: Needs,
-    /// The URLs in `--node`, separated by commas, unless the command consults the pins itself or not at all.
+    /// The URLs of its nodes, separated by commas, unless the command consults the pins itself or not at all.
     pub(crate) nodes: Option<String>,
+    /// The nodes that stand in for a missing `--node`.
+    pub(crate) default_nodes: Option<String>,
+    /// The federation that stands in for a missing `--as`. A node may have to be asked, so it is found on first use.
+    pub(super) default_federation: OnceLock<Result<Option<FederationId>, Failure>>,
     pub(crate) naming: Naming,
     /// The nodes' directories that were typed as `--key` or `--node`.
     pub(crate) node_dirs: Vec<PathBuf>,

@@ -1,29 +1,29 @@
-//! A command line before it is parsed. clap can't be asked yet: required flags may be missing, and some values are read
-//! from pipes, which can be read only once.
+//! The arguments that the user typed, for the rules that all commands share. They are found by their flags' names.
 
-use std::ffi::{OsStr, OsString};
+use std::ffi::OsStr;
 
-use clap::{Arg, Command};
+use clap::{Arg, ArgMatches, Command, parser::ValueSource};
 
 use crate::shared::needs::Needs;
 
-/// The words that the user typed, and the command that they name.
+/// A parsed command, without the values of variables and defaults.
 pub(crate) struct Typed<'a> {
-    pub(crate) command: &'a Command,
+    command: &'a Command,
+    matches: &'a ArgMatches,
     /// The command's name, such as `log tail`.
     pub(crate) path: String,
-    pub(crate) words: Vec<OsString>,
 }
 
 impl<'a> Typed<'a> {
-    pub(crate) fn new(root: &'a Command, words: Vec<OsString>) -> Self {
-        let (mut command, mut path) = (root, Vec::new());
-        for word in words.iter().skip(1).filter(|word| !word.to_string_lossy().starts_with('-')) {
-            let Some(below) = command.find_subcommand(word) else { break };
-            command = below;
-            path.push(below.get_name());
+    pub(crate) fn new(mut command: &'a Command, mut matches: &'a ArgMatches) -> Self {
+        let mut path = Vec::new();
+        while let Some((name, arguments)) = matches.subcommand()
+            && let Some(below) = command.find_subcommand(name)
+        {
+            (command, matches) = (below, arguments);
+            path.push(name);
         }
-        Self { command, path: path.join(" "), words }
+        Self { command, matches, path: path.join(" ") }
     }
 
     pub(crate) fn needs(&self) -> Needs {
@@ -42,75 +42,35 @@ impl<'a> Typed<'a> {
     }
 
     pub(crate) fn has(&self, flag: &str) -> bool {
-        !self.values(flag).is_empty()
+        self.values(flag).next().is_some()
     }
 
-    /// Returns true if the program will only print a help or its version, for which it needs no settings.
-    pub(super) fn only_describes(&self) -> bool {
-        let asks_for_help = self.words[..self.end()].iter().any(|word| word == "--help" || word == "-h");
-        // Without a command, the program prints its version or its list of commands.
-        asks_for_help || self.path.is_empty() || self.path.starts_with("help")
-    }
-
-    pub(super) fn has_any(&self, flags: &[&str]) -> bool {
+    pub(crate) fn has_any(&self, flags: &[&str]) -> bool {
         flags.iter().any(|flag| self.has(flag))
     }
 
-    /// Returns the text that follows each use of a flag, under any of its names.
-    pub(crate) fn values(&self, flag: &str) -> Vec<OsString> {
-        let value = |at: usize| {
-            let word = self.words[at].to_string_lossy();
-            Some(match self.after(flag, &word)? {
-                "" => self.words.get(at + 1).cloned().unwrap_or_default(),
-                attached => attached.strip_prefix('=').unwrap_or(attached).into(),
-            })
-        };
-        (0..self.end()).filter_map(value).collect()
+    /// Returns true if the user typed an argument that is no flag.
+    pub(super) fn has_operand(&self) -> bool {
+        self.command.get_positionals().any(|arg| self.values_of(arg).next().is_some())
     }
 
-    /// Adds a flag, unless the command doesn't take it or the user gave it.
-    pub(super) fn add(&mut self, flag: &str, value: Option<impl AsRef<OsStr>>) {
-        if let Some(value) = value.filter(|_| self.takes(flag) && !self.has(flag)) {
-            let end = self.end();
-            drop(self.words.splice(end..end, [format!("--{flag}").into(), value.as_ref().into()]));
-        }
+    /// Returns the text of each use of a flag, under any of its names.
+    pub(crate) fn values(&self, flag: &str) -> impl Iterator<Item = &'a OsStr> {
+        self.arg(flag).into_iter().flat_map(|arg| self.values_of(arg))
     }
 
-    /// Adds a flag without a value, if the command takes it.
-    pub(super) fn add_switch(&mut self, flag: &str) {
-        if self.takes(flag) && !self.has(flag) {
-            self.words.insert(self.end(), format!("--{flag}").into());
-        }
+    /// Returns the operands, and the values of all flags but one.
+    pub(crate) fn values_except(&self, flag: &str) -> impl Iterator<Item = &'a OsStr> {
+        let others = self.command.get_arguments().filter(move |arg| arg.get_long() != Some(flag));
+        others.flat_map(|arg| self.values_of(arg))
     }
 
-    /// Replaces one value of a long flag by another.
-    pub(super) fn replace(&mut self, flag: &str, old: &OsStr, new: &str) {
-        for at in 1..self.end() {
-            if self.words[at] == old && self.words[at - 1] == *format!("--{flag}") {
-                self.words[at] = new.into();
-            } else if self.words[at] == *format!("--{flag}={}", old.display()) {
-                self.words[at] = format!("--{flag}={new}").into();
-            }
-        }
-    }
-
-    /// Returns the rest of a word that names a flag. A short flag may follow flags without a value, as in `-rp`.
-    fn after<'w>(&self, flag: &str, word: &'w str) -> Option<&'w str> {
-        let arg = self.arg(flag)?;
-        if let Some(long) = word.strip_prefix("--") {
-            let (name, rest) = long.split_at(long.find('=').unwrap_or(long.len()));
-            return (self.arg(name) == Some(arg)).then_some(rest);
-        }
-
-        let is_other_switch = |letter: char| {
-            let mut others = self.command.get_arguments().filter(|other| *other != arg);
-            others.any(|other| other.get_short() == Some(letter) && !other.get_action().takes_values())
-        };
-        word.strip_prefix('-')?.trim_start_matches(is_other_switch).strip_prefix(arg.get_short()?)
-    }
-
-    /// Returns the number of words that may be flags.
-    fn end(&self) -> usize {
-        self.words.iter().position(|word| word == "--").unwrap_or(self.words.len())
+    fn values_of(&self, arg: &Arg) -> impl Iterator<Item = &'a OsStr> + use<'a> {
+        let id = arg.get_id().as_str();
+        let values = self.matches.try_get_raw(id).ok().flatten();
+        values
+            .filter(|_| self.matches.value_source(id) == Some(ValueSource::CommandLine))
+            .into_iter()
+            .flatten()
     }
 }

@@ -18,31 +18,23 @@ use serde_json::Value;
 use super::log_choice::LogChoice;
 use crate::{
     Failure,
-    shared::{client::Client, context::Context, keys::key_names::hex, target::Demand},
+    shared::{client::Client, context::Context, defaults::TypedNode, keys::key_names::hex, target::Demand},
 };
 
 /// Maximum number of pages of one federation's attestors. No federation has room for so many keys.
 const MAX_ATTESTOR_PAGES: usize = 1_000;
 
-/// Optional arguments for the source of the registry.
+/// Arguments for the source of the registry.
 #[derive(Debug, Args)]
 pub(crate) struct RegistrySource {
     /// The node to query, such as http://127.0.0.1:8100; its response is not verified
     #[arg(long, value_name = "URL", conflicts_with_all = ["log", "policy", "council", "network", "checkpoint", "at"])]
-    node: Option<String>,
+    node: Vec<TypedNode>,
     /// Verify this log and rebuild the registry from it: a URL, or a directory of tiles
     #[arg(long, value_name = "URL|DIR")]
     log: Option<OsString>,
     #[command(flatten)]
     choice: LogChoice,
-}
-
-/// Arguments for the source of the registry, of which one is required.
-#[derive(Debug, Args)]
-#[command(group = clap::ArgGroup::new("registry").required(true).args(["node", "log"]))]
-pub(crate) struct RegistryArguments {
-    #[command(flatten)]
-    source: RegistrySource,
 }
 
 /// A registry that can be queried.
@@ -55,7 +47,7 @@ pub(crate) enum OpenRegistry {
 impl RegistrySource {
     /// Opens the registry, if the user gave a source.
     pub(crate) fn open_if_given(&self, context: &Context) -> Result<Option<OpenRegistry>, Failure> {
-        match (&self.node, &self.log) {
+        match (&context.nodes_if_any(&self.node), &self.log) {
             (Some(node), _) => {
                 // The anchor only ranks the nodes, so the query does without one that can't be read.
                 let anchor = context.target(Some(node.as_ref()), None, Demand::History).unwrap_or_default();
@@ -70,11 +62,10 @@ impl RegistrySource {
             (None, None) => Ok(None),
         }
     }
-}
 
-impl RegistryArguments {
+    /// Opens the registry for a command that needs one.
     pub(crate) fn open(&self, context: &Context) -> Result<OpenRegistry, Failure> {
-        let registry = self.source.open_if_given(context)?;
+        let registry = self.open_if_given(context)?;
         registry
             .ok_or_else(|| Failure::Usage("say where the registry is: --node URL or --log URL|DIR".into()))
     }
