@@ -145,8 +145,8 @@ impl From<DiskError> for WitnessError {
 /// Checks that at least one honest member has signed as the log, if the keys belong to a council. Any member
 /// can sign any history.
 ///
-/// Members with an earlier version of the program show only one member's signature. A witness that has
-/// cosigned such a checkpoint continues to do so until it sees one that more members signed.
+/// A solo log shows one signature until it has grown, although the witness may trust its newcomers' keys already. So a witness
+/// that has cosigned such a checkpoint continues to do so until it sees one that more members signed.
 fn check_signers(
     request: &AddCheckpoint,
     last: Option<&Cosigned>,

@@ -218,7 +218,7 @@ fn answers_are_those_of_the_specification() {
     assert_eq!(ask(http, &log.request(0, 13)).status, 409, "what was cosigned is remembered");
 }
 
-/// Councils that run an earlier program show one member's signature, and have had their log cosigned by it.
+/// A witness may trust the newcomers' keys before a solo log has grown.
 #[test]
 fn a_log_that_one_member_signed_goes_on_until_more_do() {
     let council = Council::start();
