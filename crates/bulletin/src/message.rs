@@ -168,21 +168,21 @@ impl Message {
     #[must_use]
     pub fn receiver_of(bytes: &[u8]) -> Option<[u8; 32]> {
         let (_, message) = Promise::split(bytes)?.ok()?;
-        Fields::split(message).map(|fields| *fields.dst)
+        MessageFields::split(message).map(|fields| *fields.dst)
     }
 
     /// Returns the sender of an encoded message, without checking it.
     #[must_use]
     pub fn sender_of(bytes: &[u8]) -> Option<VerifyingKey> {
         let (_, message) = Promise::split(bytes)?.ok()?;
-        VerifyingKey::from_bytes(*Fields::split(message)?.src).ok()
+        VerifyingKey::from_bytes(*MessageFields::split(message)?.src).ok()
     }
 
     /// Returns the id and the promised effort of an encoded message, without checking it.
     #[must_use]
     pub fn id_and_effort(bytes: &[u8]) -> Option<(Digest, Effort)> {
         let (promise, message) = Promise::split(bytes)?.ok()?;
-        Some((Fields::split(message)?.id(), promise.effort))
+        Some((MessageFields::split(message)?.id(), promise.effort))
     }
 
     /// The subject that the stamp is bound to.
@@ -213,7 +213,7 @@ fn signed(src: &[u8; 32], dst: &[u8; 32], time: UnixSeconds, body: &[u8]) -> Vec
 }
 
 /// The fields of an encoded message, borrowed.
-struct Fields<'a> {
+struct MessageFields<'a> {
     dst: &'a [u8; 32],
     src: &'a [u8; 32],
     time: UnixSeconds,
@@ -222,7 +222,7 @@ struct Fields<'a> {
     body: &'a [u8],
 }
 
-impl<'a> Fields<'a> {
+impl<'a> MessageFields<'a> {
     fn id(&self) -> Digest {
         Digest::of_parts(&[self.src, self.signature, self.body])
     }
@@ -375,10 +375,10 @@ impl Inbox {
         now: UnixSeconds,
         bytes: &'b [u8],
         asked: Option<Effort>,
-    ) -> Result<(Digest, Fields<'b>), MessageRefusal> {
+    ) -> Result<(Digest, MessageFields<'b>), MessageRefusal> {
         let truncated = MessageRefusal::Truncated(bytes.len());
         let (Promise { effort, solution }, bytes) = Promise::split(bytes).ok_or(truncated)??;
-        let fields = Fields::split(bytes).ok_or(truncated)?;
+        let fields = MessageFields::split(bytes).ok_or(truncated)?;
         let (rules, time) = (self.rules, fields.time.0);
         if *fields.dst != self.address {
             return Err(MessageRefusal::NotForUs);

@@ -15,14 +15,14 @@ use jurat_log::{
 
 /// Received but unread resources, by path; `None` for one that its source does not have.
 #[derive(Clone, Debug, Default)]
-struct Held(BTreeMap<String, Option<Vec<u8>>>);
+struct ReceivedResources(BTreeMap<String, Option<Vec<u8>>>);
 
 /// The resource has not come yet. It may have this many bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("not there yet")]
 struct NotYet(usize);
 
-impl Fetch for Held {
+impl Fetch for ReceivedResources {
     type Error = NotYet;
 
     /// Returns each resource once: the reader keeps what it can use, and the rest is not worth memory. A
@@ -72,13 +72,13 @@ pub(crate) enum Prefix {
 pub(crate) struct Reading {
     checkpoint: Checkpoint,
     /// Resources for the reader, which needs all of these at the same time to open.
-    held: Held,
-    reader: Option<LogReader<Held>>,
+    held: ReceivedResources,
+    reader: Option<LogReader<ReceivedResources>>,
 }
 
 impl Reading {
     pub(crate) fn new(checkpoint: Checkpoint) -> Self {
-        Self { checkpoint, held: Held::default(), reader: None }
+        Self { checkpoint, held: ReceivedResources::default(), reader: None }
     }
 
     /// Records a resource, or its absence.
@@ -91,7 +91,7 @@ impl Reading {
         self.held().0.retain(|_, content| content.is_some());
     }
 
-    fn held(&mut self) -> &mut Held {
+    fn held(&mut self) -> &mut ReceivedResources {
         self.reader.as_mut().map_or(&mut self.held, LogReader::source_mut)
     }
 
@@ -100,10 +100,10 @@ impl Reading {
         self.reader().map(drop)
     }
 
-    fn reader(&mut self) -> Result<&LogReader<Held>, Stop> {
+    fn reader(&mut self) -> Result<&LogReader<ReceivedResources>, Stop> {
         if self.reader.is_none() {
             let reader = LogReader::open(&self.checkpoint, self.held.clone()).map_err(stop)?;
-            self.held = Held::default();
+            self.held = ReceivedResources::default();
             self.reader = Some(reader);
         }
         self.reader.as_ref().ok_or_else(|| Stop::Wrong("the log is not open".into()))

@@ -11,7 +11,7 @@ use alloc::{
 use core::cmp::Reverse;
 
 use crate::{SpreadId, SpreadMessage, Spreader, ViewSize, spread::entropy::Entropy};
-use node::{Effect, Node, Packet};
+use node::{Effect, Packet, SimulatedNode};
 pub use situation::{NotDelivered, Outcome, Situation};
 
 /// The settings of a simulated network.
@@ -93,11 +93,11 @@ pub struct Simulation {
     setup: SimulationSetup,
     entropy: Entropy,
     now: u64,
-    nodes: BTreeMap<u32, Node>,
+    nodes: BTreeMap<u32, SimulatedNode>,
     next_node: u32,
     /// Number of parts of the network. Nodes in different parts don't hear each other.
     parts: u32,
-    events: BinaryHeap<Reverse<(u64, u64, Event)>>,
+    events: BinaryHeap<Reverse<(u64, u64, SimulatedEvent)>>,
     next_event: u64,
     /// Time of each node's next wake-up in the queue.
     wakes: BTreeMap<u32, u64>,
@@ -108,7 +108,7 @@ pub struct Simulation {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-enum Event {
+enum SimulatedEvent {
     Start(u32),
     Wake(u32),
     /// A message arrives. It is stored under the event's number.
@@ -151,7 +151,7 @@ impl Simulation {
             checks: 0,
         };
         for n in 0..setup.nodes {
-            simulation.push(u64::from(n) * 10, Event::Start(n));
+            simulation.push(u64::from(n) * 10, SimulatedEvent::Start(n));
         }
         simulation.next_node = setup.nodes;
         simulation
@@ -209,7 +209,7 @@ impl Simulation {
 
     /// Another node starts.
     pub fn start(&mut self) {
-        self.push(self.now, Event::Start(self.next_node));
+        self.push(self.now, SimulatedEvent::Start(self.next_node));
         self.next_node += 1;
     }
 
@@ -246,27 +246,27 @@ impl Simulation {
         self.checks
     }
 
-    fn push(&mut self, at: u64, event: Event) -> u64 {
+    fn push(&mut self, at: u64, event: SimulatedEvent) -> u64 {
         self.next_event += 1;
         self.events.push(Reverse((at, self.next_event, event)));
         self.next_event
     }
 
-    fn happen(&mut self, number: u64, event: Event) {
+    fn happen(&mut self, number: u64, event: SimulatedEvent) {
         match event {
-            Event::Start(me) => {
+            SimulatedEvent::Start(me) => {
                 let seed = self.entropy.next();
                 let anchors = if me < 3 { &[0, 1, 2][..me as usize] } else { &[0, 1, 2] };
                 let spreader = Spreader::new(me, self.setup.size, anchors, seed, self.now);
-                self.nodes.insert(me, Node::new(spreader, !seed, self.setup.reconciles));
+                self.nodes.insert(me, SimulatedNode::new(spreader, !seed, self.setup.reconciles));
                 self.wake(me);
             }
-            Event::Wake(node) => {
+            SimulatedEvent::Wake(node) => {
                 if self.wakes.get(&node) == Some(&self.now) {
                     self.wake(node);
                 }
             }
-            Event::Arrive { from, to } => {
+            SimulatedEvent::Arrive { from, to } => {
                 let Some(message) = self.messages.remove(&number) else { return };
                 let Some(node) = self.nodes.get_mut(&to) else { return };
                 self.traffic.count(&message);
@@ -292,7 +292,7 @@ impl Simulation {
                         continue;
                     }
                     let at = self.now + latency(from, to) + self.entropy.next() % 5;
-                    let number = self.push(at, Event::Arrive { from, to });
+                    let number = self.push(at, SimulatedEvent::Arrive { from, to });
                     self.messages.insert(number, packet);
                 }
                 Effect::Kept(id, hops) => {
@@ -306,7 +306,7 @@ impl Simulation {
         if let Some(next) = self.nodes.get(&from).map(|node| node.next_wake().max(self.now))
             && self.wakes.insert(from, next) != Some(next)
         {
-            self.push(next, Event::Wake(from));
+            self.push(next, SimulatedEvent::Wake(from));
         }
     }
 

@@ -36,19 +36,19 @@ pub struct Bodies(Arc<Shared>);
 
 #[derive(Debug, Default)]
 struct Shared {
-    taken: Mutex<Taken>,
+    taken: Mutex<BytesInUse>,
     /// Number of requests that were refused for lack of memory.
     refused: AtomicU64,
 }
 
 /// The bytes that are in use.
 #[derive(Debug, Default)]
-struct Taken {
+struct BytesInUse {
     all: usize,
     by_address: HashMap<IpAddr, usize>,
 }
 
-impl Taken {
+impl BytesInUse {
     /// Returns true if an address may take more bytes. It gets at most three quarters of what the other addresses leave,
     /// so that it can't keep out their large requests.
     fn allows(&self, address: IpAddr, more: usize) -> bool {
@@ -163,7 +163,7 @@ impl Drop for Room {
 }
 
 impl Shared {
-    fn taken(&self) -> MutexGuard<'_, Taken> {
+    fn taken(&self) -> MutexGuard<'_, BytesInUse> {
         self.taken.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

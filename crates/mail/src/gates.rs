@@ -56,7 +56,7 @@ pub use reports::{TipReport, open_reports};
 use room::Purpose;
 use rows::PlainRow;
 pub use rows::{GateChange, GateRow};
-use spool::Spool;
+use spool::GateSpool;
 pub use spool::{ITEM_LIFE, MAX_ITEM_BYTES_OF_ONE, MAX_ITEMS_OF_ONE};
 pub(crate) use {
     answered::{ANSWERED_LABEL, Answered, NOTICE_WEEKS},
@@ -150,7 +150,7 @@ pub struct GateExchange {
     forgotten: VecDeque<(GateId, u64)>,
     packages: Packages,
     known: BTreeMap<[u8; 32], MemberPackages>,
-    spool: Spool,
+    spool: GateSpool,
     /// The sources that this node has answered lately, by a digest of their keys.
     answered: BTreeMap<Digest, Answered>,
     /// Items that differ from their stored rows.
@@ -199,7 +199,7 @@ impl GateExchange {
             forgotten: VecDeque::new(),
             packages,
             known: BTreeMap::new(),
-            spool: Spool::default(),
+            spool: GateSpool::default(),
             answered: BTreeMap::new(),
             dirty_items: BTreeSet::new(),
             unfed: BTreeSet::new(),

@@ -74,18 +74,18 @@ pub(crate) struct Window {
     rules: RulesVersion,
     from: OrderedTime,
     /// From the fifth rules on, the only third parties that count. A stranger may be a puppet of the pair.
-    known: Option<Known>,
+    known: Option<KnownFederations>,
     /// The proposers whose dealings were counted so far, so that one with many partners is counted once.
     counted: RefCell<BTreeMap<Index<Federation>, KnownDealings>>,
 }
 
 /// The [known federations](Registry::known_federations), without a copy of the admitted ones.
-struct Known {
+struct KnownFederations {
     on_council: BTreeSet<Index<Federation>>,
     admitted: Arc<BTreeSet<Index<Federation>>>,
 }
 
-impl Known {
+impl KnownFederations {
     fn first_from(&self, from: Index<Federation>) -> Option<Index<Federation>> {
         [&self.on_council, &self.admitted]
             .into_iter()
@@ -173,7 +173,12 @@ impl Windows {
         to_partner + to_others
     }
 
-    fn known_dealings(&self, proposer: Index<Federation>, known: &Known, from: OrderedTime) -> KnownDealings {
+    fn known_dealings(
+        &self,
+        proposer: Index<Federation>,
+        known: &KnownFederations,
+        from: OrderedTime,
+    ) -> KnownDealings {
         let mut only_partners = BTreeMap::new();
         let mut next = known.first_from(Index::new(0));
         // The walk skips ahead in both sets, so neither many known federations nor many puppets make it long.
@@ -383,7 +388,7 @@ impl Registry {
         Window {
             rules: self.rules,
             from: at.minus_days(self.policy.value(Parameter::WINDOW_DAYS).into()),
-            known: self.rules.are_fifth().then(|| Known {
+            known: self.rules.are_fifth().then(|| KnownFederations {
                 on_council: self.council_federations(self.roster.as_ref()),
                 admitted: self.indexes.admitted.clone(),
             }),

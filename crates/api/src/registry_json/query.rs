@@ -145,9 +145,9 @@ pub enum QueryError {
 }
 
 /// The fields of a query string. Each is removed when it is read.
-pub(super) struct Fields(Vec<(String, String)>);
+pub(super) struct QueryFields(Vec<(String, String)>);
 
-impl Fields {
+impl QueryFields {
     /// Splits and unescapes a query string. A plus sign stays a plus sign, since ids may contain one.
     fn parse(query: &str) -> Option<Self> {
         let fields = query.split('&').filter(|field| !field.is_empty());
@@ -197,11 +197,11 @@ fn proposal_id(id: &str) -> Result<ProposalId, QueryError> {
 }
 
 /// Splits a path into its unescaped segments after the prefix, and the fields of its query string.
-pub(super) fn split(path_and_query: &str) -> Result<(Vec<String>, Fields), QueryError> {
+pub(super) fn split(path_and_query: &str) -> Result<(Vec<String>, QueryFields), QueryError> {
     let (path, query) = path_and_query.split_once('?').unwrap_or((path_and_query, ""));
     let path = path.strip_prefix(PREFIX).ok_or(QueryError::Unknown)?;
     let segments: Option<Vec<String>> = path.split('/').map(unescape).collect();
-    segments.zip(Fields::parse(query)).ok_or_else(|| wrong("path", &"it has an invalid % escape"))
+    segments.zip(QueryFields::parse(query)).ok_or_else(|| wrong("path", &"it has an invalid % escape"))
 }
 
 impl Query {
@@ -238,7 +238,7 @@ impl Query {
         Ok(query)
     }
 
-    fn parse_witnesses(proposer: FederationId, fields: &mut Fields) -> Result<Self, QueryError> {
+    fn parse_witnesses(proposer: FederationId, fields: &mut QueryFields) -> Result<Self, QueryError> {
         // Ids may contain commas, so the field is repeated instead.
         let mut excluded = Vec::new();
         while let Some(id) = fields.federation("exclude")? {
@@ -254,7 +254,7 @@ impl Query {
     fn parse_bootstrap(
         source: FederationId,
         target: FederationId,
-        fields: &mut Fields,
+        fields: &mut QueryFields,
     ) -> Result<Self, QueryError> {
         let successes = fields.take("after").map(|text| text.parse().map_err(|error| wrong("after", &error)));
         let at = fields.take("at").map(|text| {
@@ -268,13 +268,13 @@ impl Query {
         })
     }
 
-    fn parse_trust(fields: &mut Fields) -> Result<Self, QueryError> {
+    fn parse_trust(fields: &mut QueryFields) -> Result<Self, QueryError> {
         let (source, target) = (fields.federation("source")?, fields.federation("target")?);
         let skip = fields.number("skip")?.unwrap_or(0);
         Ok(Self::Trust { source, target, skip, limit: fields.limit()? })
     }
 
-    fn parse_proposals(fields: &mut Fields) -> Result<Self, QueryError> {
+    fn parse_proposals(fields: &mut QueryFields) -> Result<Self, QueryError> {
         let which = match (fields.federation("by")?, fields.federation("awaiting")?) {
             (None, None) => WhichProposals::All,
             (Some(by), None) => WhichProposals::By(by),

@@ -167,7 +167,7 @@ impl StillStanding {
 }
 
 /// The arguments, with the key and the nodes in force.
-struct Request<'a> {
+struct WithdrawalRequest<'a> {
     arguments: &'a Arguments,
     key: &'a Path,
     nodes: String,
@@ -175,7 +175,7 @@ struct Request<'a> {
 
 pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let key = context.attestor_key(arguments.key.as_ref())?;
-    let request = &Request { arguments, key, nodes: context.nodes(&arguments.node)? };
+    let request = &WithdrawalRequest { arguments, key, nodes: context.nodes(&arguments.node)? };
     warn_of_file_name("--reason", &arguments.reason, output);
     let Yank { paths, left_out, .. } = Yank::of(&files::with_input_hashed(&arguments.files)?)?;
     if arguments.out.is_some() && paths.len() > 1 {
@@ -208,7 +208,7 @@ enum Consent {
 fn withdraw_all(
     attester: &Attester,
     paths: &[PathBuf],
-    request: &Request<'_>,
+    request: &WithdrawalRequest<'_>,
     output: Output,
 ) -> Result<(), Failure> {
     let list: Vec<_> = paths.iter().map(|path| format!("  {}", names::shown(path))).collect();
@@ -242,7 +242,7 @@ fn submit(
     attester: &Attester,
     (path, withdrawal): (&Path, Withdrawal<'_>),
     consent: Consent,
-    request: &Request<'_>,
+    request: &WithdrawalRequest<'_>,
     output: Output,
 ) -> Result<(), Failure> {
     let is_for_person = readers_view::is_wanted(output);
@@ -351,7 +351,7 @@ fn submit(
 fn choose<'a>(
     attester: &'a Attester,
     path: &Path,
-    request: &Request<'_>,
+    request: &WithdrawalRequest<'_>,
     output: Output,
 ) -> Result<(Withdrawal<'a>, bool), Failure> {
     let reason = &request.arguments.reason;
@@ -420,7 +420,7 @@ fn warn_of_old_captions(withdrawal: &Withdrawal<'_>, output: Output) {
 }
 
 /// Names the file by its digest if that is public, since the admin may not have the file.
-fn admins_command(request: &Request<'_>, digest: Option<&Digest>, path: &Path) -> Command {
+fn admins_command(request: &WithdrawalRequest<'_>, digest: Option<&Digest>, path: &Path) -> Command {
     let command = match digest {
         Some(digest) => by_digest(digest),
         None => Command::new("jurat withdraw").path(path, "FILE"),
@@ -429,7 +429,7 @@ fn admins_command(request: &Request<'_>, digest: Option<&Digest>, path: &Path) -
 }
 
 /// Returns the command that withdraws the photo with an original, which is the key's own or else a colleague's.
-fn other_photos_command(request: &Request<'_>, original: &Digest, is_own: bool) -> Command {
+fn other_photos_command(request: &WithdrawalRequest<'_>, original: &Digest, is_own: bool) -> Command {
     if !is_own && !request.arguments.colleagues {
         return admins_command(request, Some(original), Path::new(""));
     }
@@ -442,7 +442,7 @@ fn by_digest(digest: &Digest) -> Command {
     Command::new("jurat withdraw").operand(format!("sha256:{digest}"), "DIGEST")
 }
 
-fn with_options(command: Command, request: &Request<'_>) -> Command {
+fn with_options(command: Command, request: &WithdrawalRequest<'_>) -> Command {
     command.option("--reason", &request.arguments.reason, "TEXT").option("--node", &request.nodes, "URL")
 }
 

@@ -41,7 +41,7 @@ pub(crate) enum Command {
 
 /// Arguments that select a log.
 #[derive(Debug, Args)]
-struct LogArguments {
+struct MirrorArguments {
     /// The node's or mirror's directory
     dir: PathBuf,
     /// The log's origin, if several are mirrored and the node follows none
@@ -55,7 +55,7 @@ struct LogArguments {
     A peer that served a fork stays disabled until you add it again.")]
 pub(crate) struct AddArguments {
     #[command(flatten)]
-    log: LogArguments,
+    log: MirrorArguments,
     /// The peer's URL, with USER:PASSWORD@ if needed
     #[arg(value_name = "URL")]
     address: String,
@@ -76,7 +76,7 @@ pub(crate) struct AddArguments {
 #[command(after_help = "Example: jurat peer remove reader http://lab.example:8100")]
 pub(crate) struct RemoveArguments {
     #[command(flatten)]
-    log: LogArguments,
+    log: MirrorArguments,
     /// The peer's URL
     #[arg(value_name = "URL")]
     address: String,
@@ -90,7 +90,7 @@ pub(crate) struct RemoveArguments {
 #[command(after_help = "Example: jurat peer list reader")]
 pub(crate) struct ListArguments {
     #[command(flatten)]
-    log: LogArguments,
+    log: MirrorArguments,
 }
 
 /// Add the peers of a signed bootstrap manifest
@@ -101,7 +101,7 @@ pub(crate) struct ListArguments {
 )]
 pub(crate) struct ImportArguments {
     #[command(flatten)]
-    log: LogArguments,
+    log: MirrorArguments,
     /// The manifest, a signed note
     #[arg(value_name = "FILE")]
     manifest: PathBuf,
@@ -197,7 +197,7 @@ pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
 }
 
 /// Returns the log that the arguments select.
-fn chosen(arguments: &LogArguments) -> Result<(MirrorDir, MirroredLog), Failure> {
+fn chosen(arguments: &MirrorArguments) -> Result<(MirrorDir, MirroredLog), Failure> {
     let dir = mirror_dir(&root(&arguments.dir)?);
     let mut logs = dir.logs().map_err(Failure::local)?.into_iter().flatten().collect::<Vec<_>>();
     let mut named = arguments.log.clone();
@@ -322,7 +322,7 @@ fn remove(arguments: &RemoveArguments, output: Output) -> Result<(), Failure> {
     Ok(())
 }
 
-fn list(arguments: &LogArguments, output: Output) -> Result<(), Failure> {
+fn list(arguments: &MirrorArguments, output: Output) -> Result<(), Failure> {
     let (dir, log) = chosen(arguments)?;
     let peers = Peers { dir: &dir, log: &log }.read().map_err(failed)?;
     let sizes = sizes(&arguments.dir, &log);

@@ -49,7 +49,7 @@ pub(super) enum Effect {
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct Node {
+pub(super) struct SimulatedNode {
     pub(super) spreader: Spreader<u32>,
     /// Bodies that were found good, with the time at which they came; 0 for fetched ones, which count as old.
     kept: BTreeMap<Digest, (Arc<[u8]>, u64)>,
@@ -58,13 +58,13 @@ pub(super) struct Node {
     neighbours: BTreeSet<u32>,
     /// The neighbours to ask, with the time for each.
     due: BTreeMap<u32, u64>,
-    asking: Option<Asking>,
+    asking: Option<SimulatedCatchUp>,
     answering: BTreeMap<u32, Responder>,
     out: Vec<Effect>,
 }
 
 #[derive(Clone, Debug)]
-struct Asking {
+struct SimulatedCatchUp {
     peer: u32,
     initiator: Initiator,
     wanted: VecDeque<ShortId>,
@@ -72,7 +72,7 @@ struct Asking {
     deadline: u64,
 }
 
-impl Node {
+impl SimulatedNode {
     pub(super) fn new(spreader: Spreader<u32>, seed: u64, reconciles: bool) -> Self {
         Self {
             spreader,
@@ -166,7 +166,7 @@ impl Node {
         let items: Vec<Digest> = self.kept.keys().copied().collect();
         let Ok((initiator, hello)) = Initiator::new(items, self.salt()) else { return };
         let (wanted, fetched) = (VecDeque::new(), Vec::new());
-        self.asking = Some(Asking { peer, initiator, wanted, fetched, deadline: now + PATIENCE });
+        self.asking = Some(SimulatedCatchUp { peer, initiator, wanted, fetched, deadline: now + PATIENCE });
         self.out.push(Effect::Send(peer, Packet::Ask(hello.encode())));
     }
 

@@ -31,7 +31,7 @@ use super::{BulletinExchange, unix_seconds};
 use crate::{EntryBytes, INBOX_LIFE, mail::GapStart};
 pub use admission::GuestStanding;
 use feed::Feed;
-use notice::{Card, Content, Kind, Notice, Slot};
+use notice::{Card, Content, Notice, NoticeKind, Slot};
 use notices::Notices;
 pub use sources::Custody;
 pub use ticket::{GuestRequest, Ticket, TicketError};
@@ -169,7 +169,7 @@ impl Guests {
     }
 
     fn card_of(&self, key: &Key) -> Option<&Card> {
-        self.notices.get(&Slot::only(Kind::Card, *key))?.card()
+        self.notices.get(&Slot::only(NoticeKind::Card, *key))?.card()
     }
 
     fn count_refusal(&mut self, reason: &'static str) {
@@ -265,7 +265,8 @@ impl BulletinExchange {
         let hosts =
             self.neighbours.values().map(|member| &member.key).filter(|_| self.guests.part != Part::Member);
         for owner in self.guests.admitted.iter().chain(hosts) {
-            let Some(notice) = self.guests.notices.get(&Slot::only(Kind::Card, *owner.as_bytes())) else {
+            let Some(notice) = self.guests.notices.get(&Slot::only(NoticeKind::Card, *owner.as_bytes()))
+            else {
                 continue;
             };
             if self.guests.adopted.insert(notice.author, notice.time) != Some(notice.time)

@@ -48,7 +48,7 @@ pub(super) enum Kind {
 }
 
 #[derive(Debug)]
-struct Item {
+struct SpooledItem {
     introducer: [u8; 32],
     until: UnixSeconds,
     kind: Kind,
@@ -59,8 +59,8 @@ struct Item {
 
 /// The kept items.
 #[derive(Debug, Default)]
-pub(super) struct Spool {
-    items: BTreeMap<Digest, Item>,
+pub(super) struct GateSpool {
+    items: BTreeMap<Digest, SpooledItem>,
     /// Messages by gate, epoch and time, which is close to the order in which they were made.
     messages: BTreeSet<(GateId, u64, UnixSeconds, Digest)>,
     /// Number of items and bytes of each member that was the first to pass them on.
@@ -71,7 +71,7 @@ pub(super) struct Spool {
     undelivered: Vec<(Kind, u32)>,
 }
 
-impl Spool {
+impl GateSpool {
     /// Checks that a member has room for one more item of any size.
     pub(super) fn has_room(&self, introducer: &[u8; 32]) -> Result<(), ItemRefusal> {
         if self.is_below_share(introducer) { Ok(()) } else { Err(ItemRefusal::Full) }
@@ -109,11 +109,11 @@ impl Spool {
             return Err(ItemRefusal::Again);
         }
         self.has_room(&introducer)?;
-        self.insert(id, Item { introducer, until, kind, is_done: false, bytes: bytes.into() });
+        self.insert(id, SpooledItem { introducer, until, kind, is_done: false, bytes: bytes.into() });
         Ok(id)
     }
 
-    fn insert(&mut self, id: Digest, item: Item) {
+    fn insert(&mut self, id: Digest, item: SpooledItem) {
         let share = self.shares.entry(item.introducer).or_default();
         *share = (share.0 + 1, share.1 + item.bytes.len());
         if let Kind::Message(head) = item.kind {
@@ -133,7 +133,7 @@ impl Spool {
         let (introducer, done) = header.split_first_chunk::<32>()?;
         let (until, kind, _) = decode(bytes).filter(|_| Digest::of(bytes) == id)?;
         let is_done = done == [1];
-        let item = Item { introducer: *introducer, until, kind, is_done, bytes: bytes.into() };
+        let item = SpooledItem { introducer: *introducer, until, kind, is_done, bytes: bytes.into() };
         if until < now {
             self.note_expiry(&item);
             return None;
@@ -142,7 +142,7 @@ impl Spool {
         Some(())
     }
 
-    fn note_expiry(&mut self, item: &Item) {
+    fn note_expiry(&mut self, item: &SpooledItem) {
         if !item.is_done {
             self.undelivered.push((item.kind, made(item.until)));
         }
@@ -214,7 +214,7 @@ impl Spool {
 
     /// Removes expired items. Returns their ids.
     pub(super) fn expire(&mut self, now: UnixSeconds) -> Vec<Digest> {
-        let over = |item: &Item| item.until < now;
+        let over = |item: &SpooledItem| item.until < now;
         let over: Vec<Digest> = self.items.iter().filter(|(_, item)| over(item)).map(|(id, _)| *id).collect();
         for id in &over {
             let Some(item) = self.items.remove(id) else { continue };
@@ -232,7 +232,7 @@ impl Spool {
 
     /// Returns the items that are sealed to a single key and were made by a second, in the order of their digests.
     pub(super) fn sealed_to_one(&self, made_by: u32) -> impl Iterator<Item = Arc<[u8]>> {
-        let is_to_one = move |item: &&Item| {
+        let is_to_one = move |item: &&SpooledItem| {
             matches!(item.kind, Kind::Invitation)
                 && recipients_of(body(&item.bytes)) == Some(1)
                 && made(item.until) <= made_by

@@ -29,7 +29,7 @@ pub(crate) type ReceiptReply = oneshot::Sender<Result<Receipt, Shortfall>>;
 
 /// The signatures for one bundle.
 #[derive(Default)]
-struct Collection {
+struct BundleSignatures {
     began_at: u64,
     /// The responses that are not verified yet. They may arrive before this member has applied the bundle.
     responses: BTreeMap<VerifyingKey, Option<Signature>>,
@@ -47,7 +47,7 @@ pub(super) struct Receipts {
     /// The calls that wait until a quorum is known to sign, and keeps up. Until then, they can fail with a known outcome.
     pub(super) held: Vec<(Call, OwnedSemaphorePermit)>,
     /// The collections by their bundles' counters.
-    open: BTreeMap<u128, Collection>,
+    open: BTreeMap<u128, BundleSignatures>,
 }
 
 impl Receipts {
@@ -103,7 +103,7 @@ impl Driver {
 
     /// Asks for signatures on the outputs of a bundle, which must be sent after this.
     pub(super) fn request_signatures(&mut self, counter: u128) {
-        let collection = Collection { began_at: self.elapsed(), ..Collection::default() };
+        let collection = BundleSignatures { began_at: self.elapsed(), ..BundleSignatures::default() };
         let frame = Frame::FetchSignature(counter).encode();
         for peer in self.peers.linked.values().filter(|peer| self.may_sign(peer, &collection)) {
             peer.link.send(&frame);
@@ -120,7 +120,7 @@ impl Driver {
     }
 
     /// Returns true if a peer is to be asked for its signature. A replaced key learns of nothing that came later.
-    fn may_sign(&self, peer: &Peer, collection: &Collection) -> bool {
+    fn may_sign(&self, peer: &Peer, collection: &BundleSignatures) -> bool {
         let was_member =
             |id| collection.outcome.is_some_and(|it| self.chain.council_at(it.sequence).contains(id));
         let is_eligible = peer.id.is_none_or(|id| !is_former(&self.chain, id) || was_member(id));

@@ -48,7 +48,7 @@ impl ScratchFs {
                 // Opened for writing too, because without that permission the program could not start.
                 let below = OpenOptions::new().read(true).write(true).open(path).map_err(failed)?;
                 let len = below.metadata().map_err(failed)?.len();
-                let content = Content { below: Some((below, len)), pages: BTreeMap::new(), len };
+                let content = ScratchContent { below: Some((below, len)), pages: BTreeMap::new(), len };
                 let file = Arc::new(Scratch { path: path.into(), content: Mutex::new(content) });
                 self.names().insert(path.into(), Changed::File(file.clone()));
                 Ok(file)
@@ -154,11 +154,11 @@ impl Vfs for ScratchFs {
 #[derive(Debug)]
 struct Scratch {
     path: PathBuf,
-    content: Mutex<Content>,
+    content: Mutex<ScratchContent>,
 }
 
 #[derive(Debug, Default)]
-struct Content {
+struct ScratchContent {
     /// The real file, with the number of its bytes that are still valid.
     below: Option<(File, u64)>,
     /// Changed pages, by number.
@@ -166,7 +166,7 @@ struct Content {
     len: u64,
 }
 
-impl Content {
+impl ScratchContent {
     /// Returns a page. Parts that were never written are zeros.
     fn page(&self, number: u64) -> io::Result<Box<[u8; PAGE]>> {
         if let Some(page) = self.pages.get(&number) {
@@ -200,7 +200,7 @@ impl Content {
 }
 
 impl Scratch {
-    fn content(&self) -> MutexGuard<'_, Content> {
+    fn content(&self) -> MutexGuard<'_, ScratchContent> {
         self.content.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -216,7 +216,7 @@ impl VfsFile for Arc<Scratch> {
             if offset.saturating_add(buffer.len() as u64) > content.len {
                 return Err(io::ErrorKind::UnexpectedEof.into());
             }
-            Content::for_each_page(offset, buffer.len(), |page, within, part| {
+            ScratchContent::for_each_page(offset, buffer.len(), |page, within, part| {
                 buffer[part].copy_from_slice(&content.page(page)?[within]);
                 Ok(())
             })
@@ -226,7 +226,7 @@ impl VfsFile for Arc<Scratch> {
 
     fn write_at(&self, offset: u64, data: &[u8]) -> Result<(), DiskError> {
         let mut content = self.content();
-        let written = Content::for_each_page(offset, data.len(), |number, within, part| {
+        let written = ScratchContent::for_each_page(offset, data.len(), |number, within, part| {
             let mut page = content.page(number)?;
             page[within].copy_from_slice(&data[part]);
             content.pages.insert(number, page);

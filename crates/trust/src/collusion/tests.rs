@@ -30,7 +30,7 @@ proptest! {
         let window = Window {
             rules: RulesVersion::FIFTH,
             from: OrderedTime(from),
-            known: Some(Known { on_council: indexes(&on_council), admitted: indexes(&admitted).into() }),
+            known: Some(KnownFederations { on_council: indexes(&on_council), admitted: indexes(&admitted).into() }),
             counted: RefCell::default(),
         };
 

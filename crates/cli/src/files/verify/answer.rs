@@ -15,7 +15,7 @@ use super::lines::{backers, line};
 const MAX_SHOWN: usize = 10;
 
 /// The facts beside a verdict that the command knows.
-pub(super) struct Context<'a> {
+pub(super) struct Circumstances<'a> {
     /// The reason why the command doesn't accept the file.
     pub(super) refusal: Option<NotTrusted>,
     /// True if whoever signed a receipt counts as trusted.
@@ -26,14 +26,14 @@ pub(super) struct Context<'a> {
     pub(super) advice: Option<&'a str>,
 }
 
-impl Context<'_> {
+impl Circumstances<'_> {
     pub(super) fn advice_on_signer(&self) -> String {
         line("advice", self.advice.unwrap_or(COMPARE))
     }
 }
 
 /// Returns the first line about a file, which agrees with the exit code, and any line with its reason.
-pub(super) fn headline(verdict: &Verdict, context: &Context<'_>) -> String {
+pub(super) fn headline(verdict: &Verdict, context: &Circumstances<'_>) -> String {
     let reason = context.explanation.map_or_else(|| reason(verdict), Into::into);
     let (outcome, reason) = match (verdict.outcome(), &context.refusal) {
         (_, None) => (trusted(verdict, context), None),
@@ -69,7 +69,7 @@ fn is_unread(verdict: &Verdict) -> bool {
 }
 
 /// Describes a verdict: the outcome, the signer, their current words with the date, and what came before.
-pub(super) fn describe(verdict: &Verdict, context: &Context<'_>) -> String {
+pub(super) fn describe(verdict: &Verdict, context: &Circumstances<'_>) -> String {
     let mut text = headline(verdict, context);
 
     if verdict.outcome() == Outcome::Invalid {
@@ -129,7 +129,7 @@ const COMPARE: &str =
     "anyone can give a key any name; if you know the key from its owner, give it with --attestor";
 
 /// Returns the outcome of a file that the command accepts.
-fn trusted(verdict: &Verdict, context: &Context<'_>) -> String {
+fn trusted(verdict: &Verdict, context: &Circumstances<'_>) -> String {
     let mut authors = verdict.account().into_iter().flat_map(|account| &account.authors);
     let is_replaced = authors.any(|author| author.replaced_by.is_some());
     match withdrawn_entries(verdict).len() {
@@ -145,7 +145,7 @@ fn trusted(verdict: &Verdict, context: &Context<'_>) -> String {
 }
 
 /// Describes the statement that decides, or else one at hand. The rest of the file's account follows, author by author.
-fn account(verdict: &Verdict, context: &Context<'_>) -> String {
+fn account(verdict: &Verdict, context: &Circumstances<'_>) -> String {
     let Some(account) = verdict.account() else { return String::new() };
     let at_hand = verdict.statements_at_hand();
     let Some(first) = verdict.statement().or(at_hand.first()) else { return String::new() };

@@ -58,7 +58,7 @@ impl<'a> Printer<'a> {
     }
 
     /// Counts a verdict, and returns what the answer about it needs.
-    fn count<'c>(&mut self, verdict: &Verdict, explanation: Option<&'c str>) -> answer::Context<'c> {
+    fn count<'c>(&mut self, verdict: &Verdict, explanation: Option<&'c str>) -> answer::Circumstances<'c> {
         self.tally.count(verdict);
         self.printed += 1;
         let is_unsigned = verdict.statement().is_none() && verdict.statements_at_hand().is_empty();
@@ -74,7 +74,7 @@ impl<'a> Printer<'a> {
             _ => None,
         });
 
-        answer::Context {
+        answer::Circumstances {
             refusal: self.tally.judge(verdict).err(),
             is_any_signer: self.arguments.any_signer,
             explanation: explanation.filter(|_| verdict.outcome() == Outcome::Invalid),

@@ -11,7 +11,7 @@ use jurat_verify::{
 };
 
 use super::{
-    answer::{self, Context},
+    answer::{self, Circumstances},
     lines::line,
 };
 
@@ -37,7 +37,7 @@ struct GroupSummary {
 
 impl Total {
     /// Holds back a file's answer. Returns false if the file is an exception, which the caller prints.
-    pub(super) fn hold(&mut self, verdict: &Verdict, answer: &str, context: &Context<'_>) -> bool {
+    pub(super) fn hold(&mut self, verdict: &Verdict, answer: &str, context: &Circumstances<'_>) -> bool {
         if !is_uneventful(verdict) {
             return false;
         }
@@ -103,7 +103,7 @@ fn is_uneventful(verdict: &Verdict) -> bool {
 
 impl GroupSummary {
     /// Returns `None` if anything but its signers keeps a file from being an ordinary one.
-    fn of_untrusted(verdict: &Verdict, context: &Context<'_>) -> Option<Self> {
+    fn of_untrusted(verdict: &Verdict, context: &Circumstances<'_>) -> Option<Self> {
         let (outcome, last_line) = match (verdict.outcome(), verdict.doubt()) {
             (Outcome::UnknownSigner, _) => ("by an UNKNOWN SIGNER", context.advice_on_signer()),
             (Outcome::Unchecked, Some(Doubt::KeyUnproven)) => {
@@ -146,7 +146,7 @@ struct Trusted {
 }
 
 impl Trusted {
-    fn add(&mut self, verdict: &Verdict, answer: String, context: &Context<'_>) {
+    fn add(&mut self, verdict: &Verdict, answer: String, context: &Circumstances<'_>) {
         self.files += 1;
         self.is_offline |= !verdict.log_asked();
         self.first_answer.get_or_insert(answer);

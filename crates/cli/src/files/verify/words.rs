@@ -10,13 +10,13 @@ use jurat_verify::{
 };
 
 use super::{
-    answer::{self, Context},
+    answer::{self, Circumstances},
     lines::{complaint, cosigned_by, line, ordered},
     manifest_report,
 };
 
 /// Describes a file: its headline, each reported receipt, and the grounds of its outcome.
-pub(super) fn describe(verdict: &Verdict, lines: &[Assessment], context: &Context<'_>) -> String {
+pub(super) fn describe(verdict: &Verdict, lines: &[Assessment], context: &Circumstances<'_>) -> String {
     let is_shown = |index| lines.iter().any(|line| line.report.index == Some(index));
     let unshown_finding = verdict.finding().filter(|finding| !is_shown(finding.index()));
 

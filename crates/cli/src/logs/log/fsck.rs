@@ -51,7 +51,7 @@ pub(crate) struct Arguments {
 
 /// The findings, as `--json` prints them.
 #[derive(Debug, Serialize)]
-struct Report {
+struct ShownFindings {
     /// The data directory.
     #[serde(serialize_with = "jurat_text::names::serialize")]
     data: PathBuf,
@@ -208,7 +208,7 @@ fn check_node(arguments: &Arguments, output: Output) -> Result<(), Failure> {
         "'jurat log fsck DIR --repair --from URL' takes these files from another member, a mirror or a backup"
     };
     let sources = arguments.from.iter().zip(sources);
-    let report = Report {
+    let report = ShownFindings {
         data: config.data,
         log_size: checked.head.size.value(),
         root: checked.head.root.to_string(),
@@ -293,7 +293,7 @@ fn check_checkpoint(
     Ok(())
 }
 
-fn describe(report: &Report, is_copy_unread: bool) -> String {
+fn describe(report: &ShownFindings, is_copy_unread: bool) -> String {
     let mut text = format!(
         "{}\n  log          {}\n  root         {}\n  checkpoints  {} checked",
         names::shown(&report.data),

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use jurat_crypto::VerifyingKey;
 use jurat_pbft::Now;
 
-use super::{BulletinExchange, Content, Guests, Key, Kind, Slot};
+use super::{BulletinExchange, Content, Guests, Key, NoticeKind, Slot};
 use crate::EntryBytes;
 
 /// Maximum number of guests, and of those of one federation.
@@ -41,7 +41,7 @@ impl Guests {
     }
 
     fn forget_oldest_dismissed(&mut self) {
-        let cards = self.notices.of_kind(Kind::Card);
+        let cards = self.notices.of_kind(NoticeKind::Card);
         let dismissed =
             cards.filter(|card| self.standings.get(&card.author) == Some(&GuestStanding::Dismissed));
         let dismissed: BTreeSet<_> = dismissed.map(|card| (card.time, card.slot())).collect();
@@ -64,7 +64,7 @@ impl BulletinExchange {
         let cards = self
             .guests
             .notices
-            .of_kind(Kind::Card)
+            .of_kind(NoticeKind::Card)
             .filter(|notice| notice.card().is_some_and(|card| card.name().is_some()));
         let keys = cards.map(|card| card.author).chain(applicants).filter(|key| !self.has_seat(key));
         let judge = |key| Some((key, standing_of(&VerifyingKey::from_bytes(key).ok()?)?));
@@ -91,7 +91,7 @@ impl BulletinExchange {
     #[must_use]
     pub fn silent_members(&self, now: Now) -> Vec<VerifyingKey> {
         let is_silent = |key: &VerifyingKey| {
-            let list = self.guests.notices.get(&Slot::only(Kind::List, *key.as_bytes()));
+            let list = self.guests.notices.get(&Slot::only(NoticeKind::List, *key.as_bytes()));
             list.is_none_or(|list| now.wall.0.saturating_sub(list.time) > 2 * LIST_MILLIS)
         };
         let silent: Vec<_> = self.neighbours.values().map(|member| member.key).filter(is_silent).collect();
@@ -124,7 +124,7 @@ impl BulletinExchange {
         }
         self.count_listed_thefts();
         let mut votes: BTreeMap<(Key, GuestStanding), BTreeSet<Key>> = BTreeMap::new();
-        for list in self.guests.notices.of_kind(Kind::List).filter(|list| self.has_seat(&list.author)) {
+        for list in self.guests.notices.of_kind(NoticeKind::List).filter(|list| self.has_seat(&list.author)) {
             let Content::List(listed) = &list.content else { continue };
             for (key, federation) in listed {
                 let federation = federation.as_ref().map(|id| String::from_utf8_lossy(&id.0).into_owned());

@@ -3,7 +3,7 @@
 use jurat_crypto::Digest;
 use jurat_pbft::Now;
 
-use super::{BulletinExchange, Guests, Key, Kind, Slot, unix_seconds};
+use super::{BulletinExchange, Guests, Key, NoticeKind, Slot, unix_seconds};
 
 /// Time for which a member that had nothing more for this guest counts as visited, in milliseconds.
 const VISITED_MILLIS: u64 = 3_600_000;
@@ -14,7 +14,9 @@ impl Guests {
     /// Drops this node's standing notices if a wrong clock has dated them ahead. All their successors would be dated
     /// later still, and refused. The next wake signs them again.
     pub(super) fn drop_postdated(&mut self, now: Now) {
-        for slot in [Kind::List, Kind::Card, Kind::Price].map(|kind| Slot::only(kind, self.own)) {
+        for slot in
+            [NoticeKind::List, NoticeKind::Card, NoticeKind::Price].map(|kind| Slot::only(kind, self.own))
+        {
             if self.notices.get(&slot).is_some_and(|notice| notice.time > now.wall.0 + FAR_AHEAD_MILLIS) {
                 self.notices.remove(&slot);
             }
@@ -28,7 +30,7 @@ impl BulletinExchange {
         self.mail.note_handed_over(name);
 
         let own = self.guests.own;
-        if self.guests.notices.name_at(&Slot::only(Kind::Card, own)) == Some(name)
+        if self.guests.notices.name_at(&Slot::only(NoticeKind::Card, own)) == Some(name)
             && let Some((card, prekey)) = self.guests.card_of(&own).zip(self.mail.own_prekey())
             && *card.prekey.0 == *prekey.encode()
         {

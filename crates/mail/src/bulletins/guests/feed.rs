@@ -8,7 +8,7 @@ use jurat_pbft::Now;
 use rand::Rng as _;
 use serde::{Deserialize, Serialize};
 
-use super::{BulletinExchange, Content, Key, Kind, Notice, Slot, unix_seconds};
+use super::{BulletinExchange, Content, Key, Notice, NoticeKind, Slot, unix_seconds};
 use crate::EntryBytes;
 
 /// Maximum number of names in one list of a visit or a reply.
@@ -160,10 +160,9 @@ impl BulletinExchange {
         let guests = &self.guests;
         let takes_part = |key: &Key| *key == guests.own || self.has_seat(key) || guests.is_guest(key);
         // A message stays good if the member that accepted it has left.
-        let current = guests
-            .notices
-            .named()
-            .filter(move |(_, notice)| takes_part(&notice.author) || notice.slot().kind == Kind::Message);
+        let current = guests.notices.named().filter(move |(_, notice)| {
+            takes_part(&notice.author) || notice.slot().kind == NoticeKind::Message
+        });
         current.map(move |(name, notice)| {
             let audience = match notice.content {
                 Content::List(_) | Content::Card(_) => Audience::All,
@@ -187,7 +186,7 @@ impl BulletinExchange {
 
     fn item_entries(&self) -> impl Iterator<Item = (Digest, Entry)> {
         let claimed: BTreeSet<_> =
-            self.guests.notices.of_kind(Kind::Claim).map(|claim| claim.slot().subject).collect();
+            self.guests.notices.of_kind(NoticeKind::Claim).map(|claim| claim.slot().subject).collect();
         self.gates.items_by_age().into_iter().map(move |id| {
             (
                 id,

@@ -4,7 +4,8 @@ use jurat_crypto::{Digest, VerifyingKey};
 use jurat_pbft::Now;
 
 use super::{
-    BulletinExchange, Content, Kind, Notice, Part, Slot, admission::MAX_GUESTS, feed::Parcel, unix_seconds,
+    BulletinExchange, Content, Notice, NoticeKind, Part, Slot, admission::MAX_GUESTS, feed::Parcel,
+    unix_seconds,
 };
 use crate::{Arrival, ItemRefusal, bulletins::item::Item};
 
@@ -46,10 +47,10 @@ impl BulletinExchange {
             return Err(Refused::Early);
         }
         let author = notice.verify(self.guests.rules.network).ok_or(Refused::Bad)?;
-        if (author != *from || slot.kind == Kind::Message) && !self.has_seat(from.as_bytes()) {
+        if (author != *from || slot.kind == NoticeKind::Message) && !self.has_seat(from.as_bytes()) {
             return Err(Refused::Bad);
         }
-        if slot.kind == Kind::Message {
+        if slot.kind == NoticeKind::Message {
             return self.take_message(notice, now);
         }
         self.check_author(&notice)?;
@@ -57,13 +58,13 @@ impl BulletinExchange {
         self.detect_gap_of_host(&notice);
         self.guests.notices.keep(notice);
         match slot.kind {
-            Kind::List => self.count_lists(),
-            Kind::Card => self.admit_guests(),
-            Kind::Confirmation => {
+            NoticeKind::List => self.count_lists(),
+            NoticeKind::Card => self.admit_guests(),
+            NoticeKind::Confirmation => {
                 self.mail.take_notice(&author, &slot.subject, unix_seconds(now));
                 self.guests.drop_message(&slot.author, slot.subject);
             }
-            Kind::FormerPrice | Kind::Price | Kind::Claim | Kind::Message => {}
+            NoticeKind::FormerPrice | NoticeKind::Price | NoticeKind::Claim | NoticeKind::Message => {}
         }
         Ok(())
     }
@@ -140,7 +141,7 @@ impl BulletinExchange {
             let has_claimed = |guest: &&VerifyingKey| {
                 self.guests
                     .notices
-                    .get(&Slot { kind: Kind::Claim, author: *guest.as_bytes(), subject })
+                    .get(&Slot { kind: NoticeKind::Claim, author: *guest.as_bytes(), subject })
                     .is_some()
             };
             // A guest whose share is full must not hold up the item of another by claiming it too.

@@ -14,7 +14,7 @@ use rand::{RngExt as _, seq::IndexedRandom as _};
 
 use self::world::{GUESTS, World};
 use super::{
-    Kind,
+    NoticeKind,
     tests::{address, key, tip},
     unix_seconds,
 };
@@ -105,7 +105,11 @@ impl Tracked {
 
         let holds = |member: &BulletinExchange| {
             member.mail().waits(&self.id)
-                || member.guests.notices.of_kind(Kind::Message).any(|notice| notice.slot().subject == self.id)
+                || member
+                    .guests
+                    .notices
+                    .of_kind(NoticeKind::Message)
+                    .any(|notice| notice.slot().subject == self.id)
         };
         self.holders.extend(world.members.iter().filter(|member| world.well(**member).is_some_and(holds)));
     }

@@ -65,7 +65,7 @@ pub(super) struct Card {
 
 /// The kinds of notices. Each may depend on those before it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Kind {
+pub(super) enum NoticeKind {
     List,
     Card,
     FormerPrice,
@@ -78,14 +78,14 @@ pub(super) enum Kind {
 /// The place of a notice. A later notice replaces an earlier one in the same place.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Slot {
-    pub(super) kind: Kind,
+    pub(super) kind: NoticeKind,
     pub(super) author: Key,
     pub(super) subject: Digest,
 }
 
 impl Slot {
     /// Returns the place of an author's card, list or price. For other kinds, it precedes all places of that author.
-    pub(super) const fn only(kind: Kind, author: Key) -> Self {
+    pub(super) const fn only(kind: NoticeKind, author: Key) -> Self {
         Self { kind, author, subject: Digest::from_bytes([0; 32]) }
     }
 }
@@ -93,13 +93,15 @@ impl Slot {
 impl Content {
     pub(super) const fn slot(&self, author: Key) -> Slot {
         match *self {
-            Self::List(_) => Slot::only(Kind::List, author),
-            Self::Card(_) => Slot::only(Kind::Card, author),
-            Self::Price(_) => Slot::only(Kind::Price, author),
-            Self::FormerPrice(_) => Slot::only(Kind::FormerPrice, author),
-            Self::Confirmation { of: subject, .. } => Slot { kind: Kind::Confirmation, author, subject },
-            Self::Claim(subject) => Slot { kind: Kind::Claim, author, subject },
-            Self::Message { id: subject, .. } => Slot { kind: Kind::Message, author, subject },
+            Self::List(_) => Slot::only(NoticeKind::List, author),
+            Self::Card(_) => Slot::only(NoticeKind::Card, author),
+            Self::Price(_) => Slot::only(NoticeKind::Price, author),
+            Self::FormerPrice(_) => Slot::only(NoticeKind::FormerPrice, author),
+            Self::Confirmation { of: subject, .. } => {
+                Slot { kind: NoticeKind::Confirmation, author, subject }
+            }
+            Self::Claim(subject) => Slot { kind: NoticeKind::Claim, author, subject },
+            Self::Message { id: subject, .. } => Slot { kind: NoticeKind::Message, author, subject },
         }
     }
 }
@@ -145,11 +147,11 @@ impl Notice {
     /// Returns the end of the notice's life, in milliseconds since the Unix epoch.
     pub(super) fn until(&self) -> u64 {
         let life = match self.slot().kind {
-            Kind::List | Kind::Card | Kind::Price => CARD_LIFE,
-            Kind::Claim => ITEM_LIFE,
-            Kind::Message => INBOX_LIFE,
+            NoticeKind::List | NoticeKind::Card | NoticeKind::Price => CARD_LIFE,
+            NoticeKind::Claim => ITEM_LIFE,
+            NoticeKind::Message => INBOX_LIFE,
             // A confirmation outlives its letter, which could otherwise be handed in again.
-            Kind::Confirmation | Kind::FormerPrice => INBOX_LIFE + PREKEY_LIFE,
+            NoticeKind::Confirmation | NoticeKind::FormerPrice => INBOX_LIFE + PREKEY_LIFE,
         };
         self.time.saturating_add(u64::from(life) * 1_000)
     }

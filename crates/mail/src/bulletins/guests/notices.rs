@@ -7,7 +7,7 @@ use jurat_crypto::Digest;
 
 use super::{
     Key,
-    notice::{Kind, Notice, Slot},
+    notice::{Notice, NoticeKind, Slot},
 };
 use crate::mail::LossReason;
 
@@ -37,11 +37,11 @@ impl Notices {
         self.kept.values()
     }
 
-    pub(super) fn of_kind(&self, kind: Kind) -> impl Iterator<Item = &Notice> {
+    pub(super) fn of_kind(&self, kind: NoticeKind) -> impl Iterator<Item = &Notice> {
         self.starting_at(Slot::only(kind, [0; 32]))
     }
 
-    pub(super) fn of_author(&self, kind: Kind, author: Key) -> impl Iterator<Item = &Notice> {
+    pub(super) fn of_author(&self, kind: NoticeKind, author: Key) -> impl Iterator<Item = &Notice> {
         self.starting_at(Slot::only(kind, author)).take_while(move |notice| notice.author == author)
     }
 
@@ -53,7 +53,7 @@ impl Notices {
     }
 
     pub(super) fn is_confirmed(&self, recipient: &Key, subject: Digest) -> bool {
-        self.kept.contains_key(&Slot { kind: Kind::Confirmation, author: *recipient, subject })
+        self.kept.contains_key(&Slot { kind: NoticeKind::Confirmation, author: *recipient, subject })
     }
 
     /// Returns the digest with which a recipient has confirmed a letter or its loss.
@@ -71,7 +71,7 @@ impl Notices {
 
         // A source has paid for its message, so those are refused instead.
         let alike = || self.of_author(slot.kind, slot.author);
-        if slot.kind != Kind::Message
+        if slot.kind != NoticeKind::Message
             && alike().count() > MAX_OF_ONE
             && let Some(oldest) = alike().min_by_key(|notice| notice.time).map(Notice::slot)
         {

@@ -5,7 +5,7 @@ use jurat_crypto::{Digest, SignedPrekey, VerifyingKey};
 use jurat_pbft::Now;
 
 use super::{
-    BulletinExchange, Content, Guests, Key, Kind, NOBODY, Notice, Slot, intake::Refused, unix_seconds,
+    BulletinExchange, Content, Guests, Key, NOBODY, Notice, NoticeKind, Slot, intake::Refused, unix_seconds,
 };
 use crate::{EntryBytes, MAX_UNREAD_MESSAGES, NotReceived, files::FileId};
 
@@ -36,7 +36,7 @@ impl Guests {
     /// Returns the lowest price that a guest has asked within the life of a message.
     fn lowest_price(&self, guest: &Key) -> Option<u32> {
         let present = self.card_of(guest)?.effort;
-        Some(match self.notices.get(&Slot::only(Kind::FormerPrice, *guest)) {
+        Some(match self.notices.get(&Slot::only(NoticeKind::FormerPrice, *guest)) {
             Some(Notice { content: Content::FormerPrice(former), .. }) => present.min(*former),
             _ => present,
         })
@@ -56,13 +56,13 @@ impl Guests {
             |notice: &&Notice| matches!(&notice.content, Content::Message { to, .. } if to == guest);
         let quota = self.card_of(guest).map_or(0, |card| card.from_anybody as usize);
         Load {
-            used: self.notices.of_author(Kind::Message, member).filter(is_theirs).count(),
+            used: self.notices.of_author(NoticeKind::Message, member).filter(is_theirs).count(),
             quota: quota.min(MAX_UNREAD_MESSAGES),
         }
     }
 
     fn held(&self, guest: Key, message: Digest) -> impl Iterator<Item = &Notice> {
-        self.notices.of_kind(Kind::Message).filter(move |notice| {
+        self.notices.of_kind(NoticeKind::Message).filter(move |notice| {
             matches!(notice.content, Content::Message { to, id, .. } if to == guest && id == message)
         })
     }
@@ -98,7 +98,7 @@ impl BulletinExchange {
         let (prekey, _) = self.me.and(self.mail.usable_prekey(guest, unix_seconds(now)))?;
         let least = Effort::new(card.effort);
         let load = self.guests.load(self.guests.own, guest);
-        let of_inbox = match self.guests.notices.get(&Slot::only(Kind::Price, *guest)) {
+        let of_inbox = match self.guests.notices.get(&Slot::only(NoticeKind::Price, *guest)) {
             Some(Notice { content: Content::Price(effort), .. }) => Effort::new(*effort),
             _ => least,
         };
@@ -108,7 +108,7 @@ impl BulletinExchange {
     /// Returns the number of letters and sources' messages that wait here for other nodes.
     #[must_use]
     pub fn held_for_others(&self) -> usize {
-        self.mail.spooled() + self.guests.notices.of_kind(Kind::Message).count()
+        self.mail.spooled() + self.guests.notices.of_kind(NoticeKind::Message).count()
     }
 
     /// Returns the holders of a message that this member has just accepted for a guest. Returns `None` if `to` is no guest.
@@ -117,7 +117,7 @@ impl BulletinExchange {
         let guests = &self.guests;
         let (_, until) = self.mail.usable_prekey(to, unix_seconds(now)).filter(|_| guests.is_guest(to))?;
         let members = 1 + self.neighbours.len();
-        let slot = Slot { kind: Kind::Message, author: guests.own, subject: id };
+        let slot = Slot { kind: NoticeKind::Message, author: guests.own, subject: id };
         // The guest may have collected it already, and then no further copy is made.
         let Some(name) = guests.notices.name_at(&slot) else {
             return Some(Custody { copies: 1, linked: 1, members, until });
@@ -142,7 +142,7 @@ impl BulletinExchange {
         let guests = &mut self.guests;
         // A source repeats a message if the line breaks. The first copy may have raised the price or filled the room.
         let is_same = |notice: &Notice| matches!(&notice.content, Content::Message { message: held, .. } if *held.0 == *message);
-        if guests.notices.of_kind(Kind::Message).any(is_same) {
+        if guests.notices.of_kind(NoticeKind::Message).any(is_same) {
             return Err(MessageRefusal::Replayed.into());
         }
 

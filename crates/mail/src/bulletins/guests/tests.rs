@@ -255,7 +255,7 @@ proptest! {
         assert_eq!([network.inbox(BEN), network.inbox(2)], [texts, texts]);
         assert_eq!((network.delivered(ANA), network.delivered(0)), (8, 4));
         for node in &network.nodes {
-            assert_eq!((node.mail().spooled(), node.guests.notices.of_kind(Kind::Message).count()), (0, 0));
+            assert_eq!((node.mail().spooled(), node.guests.notices.of_kind(NoticeKind::Message).count()), (0, 0));
         }
     }
 }

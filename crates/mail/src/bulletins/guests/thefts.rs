@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jurat_crypto::VerifyingKey;
 
-use super::{BulletinExchange, Content, Key, Kind};
+use super::{BulletinExchange, Content, Key, NoticeKind};
 use crate::{EntryBytes, GateState};
 
 /// Maximum number of stolen keys in a member's list.
@@ -85,7 +85,7 @@ impl BulletinExchange {
     /// Updates a guest's view of the thefts from the members' lists.
     pub(super) fn count_listed_thefts(&mut self) {
         let mut reporters: BTreeMap<Key, BTreeSet<Key>> = BTreeMap::new();
-        for list in self.guests.notices.of_kind(Kind::List).filter(|list| self.has_seat(&list.author)) {
+        for list in self.guests.notices.of_kind(NoticeKind::List).filter(|list| self.has_seat(&list.author)) {
             let Content::List(listed) = &list.content else { continue };
             for (key, federation) in listed {
                 if federation.as_ref().is_some_and(|id| id.0.is_empty()) {

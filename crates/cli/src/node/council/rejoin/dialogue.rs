@@ -4,7 +4,7 @@ use jurat_backup::{Operator, ReadFailure, Restoration, SoloNode};
 use jurat_config::{Config, Restored};
 use jurat_council::CouncilHistory;
 
-use super::{Arguments, solo::Report};
+use super::{Arguments, solo::RestoreReport};
 use crate::{
     Failure,
     node::{backup::losses, council::presence},
@@ -56,7 +56,7 @@ impl Operator for Dialogue<'_> {
         let Self { arguments, config, history, restored, lost, output } = *self;
         let mut clock_warning = None;
         if let Some(restoration) = restoration {
-            let report = Report { dir: &arguments.dir, node, restored, restoration };
+            let report = RestoreReport { dir: &arguments.dir, node, restored, restoration };
             output.complain_of(report.lines());
             clock_warning = report.clock_warning();
             output.complain_of(clock_warning.clone());

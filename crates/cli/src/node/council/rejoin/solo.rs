@@ -15,7 +15,7 @@ const MAX_CLOCK_LEAD_DAYS: u64 = 30;
 const MAY_HAVE_GROWN: &str = "warning: if this log has grown into a council since, this command forks it: name a member with --council";
 
 /// A planned restore of the node in a directory.
-pub(super) struct Report<'a> {
+pub(super) struct RestoreReport<'a> {
     pub(super) dir: &'a Path,
     pub(super) node: &'a SoloNode<'a>,
     /// The mark of the node's backup, if it comes from one.
@@ -23,7 +23,7 @@ pub(super) struct Report<'a> {
     pub(super) restoration: &'a Restoration,
 }
 
-impl Report<'_> {
+impl RestoreReport<'_> {
     /// Says what comes back and what is lost.
     pub(super) fn lines(&self) -> Vec<String> {
         let Restoration { copy, losses, .. } = self.restoration;

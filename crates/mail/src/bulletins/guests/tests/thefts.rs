@@ -184,7 +184,7 @@ fn the_theft_of_a_gates_member_without_a_card_is_found_but_not_published() {
     network.run();
     network.connect(&[]);
     for node in &mut network.nodes[..MEMBERS] {
-        node.guests.notices.remove(&Slot::only(Kind::Card, *address(ANA).as_bytes()));
+        node.guests.notices.remove(&Slot::only(NoticeKind::Card, *address(ANA).as_bytes()));
     }
 
     network.report(0..MEMBERS, ANA);
