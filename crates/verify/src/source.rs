@@ -36,7 +36,7 @@ use crate::{Anchor, Failure};
 const MAX_ANSWER_BYTES: usize = 256 << 20;
 
 /// A node, a follower or a published copy of a log. It needs no trust: its answers are checked against the
-/// [`Anchor`](crate::Anchor).
+/// [`Anchor`].
 ///
 /// With the feature `online`, `Location` reads URLs and directories. Implement this trait to use your own HTTP client.
 pub trait Source: Send + Sync + 'static {

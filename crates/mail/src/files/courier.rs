@@ -233,7 +233,7 @@ impl BlobTransfer {
         true
     }
 
-    /// Asks for the next chunks of the [missing](super::Shelf::missing) files. Returns all messages to send.
+    /// Asks for the next chunks of the [missing](super::BlobStore::missing) files. Returns all messages to send.
     pub fn poll(&mut self, missing: &[(FileId, u32)], now: u64) -> Vec<(ReplicaId, FileMessage)> {
         let ids: BTreeSet<_> = missing.iter().map(|(id, _)| id).collect();
         for link in self.links.values_mut() {
