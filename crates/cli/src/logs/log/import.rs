@@ -44,7 +44,8 @@ pub(crate) struct Arguments {
     #[command(flatten)]
     source: SourceArguments,
     /// The node to submit to
-    #[arg(long, value_name = "URL")]
+    // An import is permanent, so it takes no default node.
+    #[arg(long, value_name = "URL", required = true)]
     node: Vec<TypedNode>,
     /// Skip statements that would appear more trustworthy in the new log than in the old
     #[arg(long)]

@@ -120,7 +120,7 @@ mod tests {
             ("status --node=X", false),
             ("verify a.pdf", true),
             ("verify a.pdf --offline", false),
-            ("registry show --log copy --at 2026-01-01", false),
+            ("registry show --log copy --at 5", false),
             ("attest a.pdf -k X", true),
             ("attest -rk X reports", true),
             ("attest a.pdf -okept", true),
