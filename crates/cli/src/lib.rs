@@ -129,7 +129,8 @@ pub fn main() -> ExitCode {
     jurat_os::waits::observe(files::attest::interruption::tell_wait);
     let context = &context;
     let output = Output::new(arguments.json);
-    let outcome = context.check_nodes().and_then(|()| match &arguments.command {
+    let checked = context.check_federation().and_then(|()| context.check_nodes());
+    let outcome = checked.and_then(|()| match &arguments.command {
         Command::Use(arguments) => files::r#use::run(context, arguments, output),
         Command::Demo(arguments) => node::demo::run(arguments, output),
         Command::Keygen(arguments) => files::keygen::run(arguments, output),

@@ -36,6 +36,8 @@ pub(crate) struct Arguments {
 
 pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let Arguments { stolen_since, ask } = arguments;
+    // A missing node is reported before a passphrase is asked for.
+    ask.nodes(context)?;
     let signer = ask.only_key()?;
     match (ask.require_fourth_rules(context, "a key's revocation of itself"), ask.client(context)?) {
         (Err(Failure::Rejected(reason)), _) if ask.sign_only.is_some() => output.complain(&reason),

@@ -57,13 +57,17 @@ pub(crate) struct LogFlags {
 }
 
 impl LogFlags {
-    /// Selects the typed log, or else that of the default nodes. Several URLs are nodes of one log.
+    /// Selects the typed log, or else that of the default nodes. Only the alias `--node` may be repeated.
     pub(crate) fn resolve(&self, context: &Context) -> Result<LogArguments, Failure> {
         let unnamed =
             || Failure::Usage("name the log with --log URL|DIR; 'jurat use URL' remembers one".into());
         let log = match self.log.as_slice() {
             [] => context.nodes_if_any(&[]).ok_or_else(unnamed)?.into(),
-            typed => typed.join(",".as_ref()),
+            [only] => only.clone(),
+            _ if context.invocation().names_copy => {
+                return Err(Failure::Usage("give --log only once".into()));
+            }
+            nodes => nodes.join(",".as_ref()),
         };
         Ok(LogArguments::of(log, self.checkpoint.clone()))
     }

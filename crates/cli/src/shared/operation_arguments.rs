@@ -25,11 +25,14 @@ const DEFAULT_GRACE_MS: u64 = 60 * 60 * 1000;
 #[derive(Debug, Args)]
 pub(crate) struct By {
     /// The federation that you act for
-    #[arg(long = "as", value_name = "FEDERATION", value_parser = federation_id)]
+    #[arg(id = By::ID, long = "as", value_name = "FEDERATION", value_parser = federation_id)]
     federation: Option<FederationId>,
 }
 
 impl By {
+    /// The id by which a command is known to need a federation.
+    pub(crate) const ID: &str = "acting_federation";
+
     pub(crate) fn federation<'a>(&'a self, context: &'a Context) -> Result<&'a FederationId, Failure> {
         context.federation(self.federation.as_ref())
     }

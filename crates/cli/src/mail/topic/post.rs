@@ -77,12 +77,13 @@ struct PostReceiptJson {
 }
 
 pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let nodes = context.nodes(&arguments.at.node)?;
     let content = match (&arguments.text, &arguments.file) {
         (Some(text), _) => text.clone().into_bytes(),
         (_, Some(path)) => files::read_bounded(path, MAX_CONTENT_BYTES, "content of a bulletin")?,
         _ => files::read_standard_input(MAX_CONTENT_BYTES, "content of a bulletin")?,
     };
-    let client = context.writer(&context.nodes(&arguments.at.node)?, TIMEOUT)?;
+    let client = context.writer(&nodes, TIMEOUT)?;
     let topic = arguments.at.id();
     let sender = arguments.sender.as_ref().zip(arguments.key.as_deref());
     let sender = sender

@@ -89,6 +89,11 @@ impl Context {
         self.federation_if_any(typed)?.ok_or_else(|| Failure::Usage(missing.into()))
     }
 
+    /// Stops a command that needs a federation and has none, before it sends or asks for anything.
+    pub(crate) fn check_federation(&self) -> Result<(), Failure> {
+        if self.invocation().lacks_federation { self.federation(None).map(drop) } else { Ok(()) }
+    }
+
     /// Returns the team that signs a proposal or an answer, if one is known.
     pub(crate) fn team(&self, typed: Option<&TeamId>) -> Result<Option<TeamId>, Failure> {
         let Some(id) = self.settings().team.as_ref().filter(|_| typed.is_none()) else {

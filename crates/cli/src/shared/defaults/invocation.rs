@@ -35,6 +35,8 @@ pub(crate) struct Invocation {
     pub(crate) nodes: Option<String>,
     /// The nodes that stand in for a missing `--node`.
     pub(crate) default_nodes: Option<String>,
+    /// True if the command can't work without a federation, and none was typed.
+    pub(super) lacks_federation: bool,
     /// The federation that stands in for a missing `--as`. A node may have to be asked, so it is found on first use.
     pub(super) default_federation: OnceLock<Result<Option<FederationId>, Failure>>,
     pub(crate) naming: Naming,

@@ -5,7 +5,7 @@ use std::{ffi::OsString, path::Path, sync::OnceLock};
 use jurat_client::{Servers, is_url};
 
 use super::{Defaults, Invocation, Naming, Typed, TypedNode};
-use crate::shared::{history::read_history, node_dir::NodeDir};
+use crate::shared::{history::read_history, node_dir::NodeDir, operation_arguments::By};
 
 impl Defaults {
     /// Finds the nodes that follow from a node's directory and from the defaults. `words` are the unparsed arguments.
@@ -42,6 +42,7 @@ impl Defaults {
             needs: typed.needs(),
             nodes: default_nodes.clone().or(typed_nodes).filter(|nodes| consults_pins && is_url(nodes)),
             default_nodes,
+            lacks_federation: typed.arg("as").is_some_and(|arg| arg.get_id() == By::ID) && !typed.has("as"),
             default_federation: OnceLock::new(),
             naming,
             node_dirs: dirs.into_iter().map(|dir| dir.path).collect(),
@@ -97,7 +98,10 @@ fn queries_registry(typed: &Typed<'_>) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use jurat_client::KnownNodes;
+
     use super::*;
+    use crate::shared::context::Context;
 
     const NODE: &str = "http://default.example";
 
@@ -142,6 +146,20 @@ mod tests {
             ("find -- --node", true),
         ] {
             assert_eq!(resolved(line).default_nodes.as_deref(), gets_default.then_some(NODE), "{line}");
+        }
+    }
+
+    #[test]
+    fn only_a_command_that_acts_for_a_federation_lacks_one() {
+        for (line, lacks) in [
+            ("pending", true),
+            ("proposal withdraw 3a5f3a5f", true),
+            ("pending --as fed:lab", false),
+            ("proposal approve 3a5f3a5f", false),
+            ("topic price weather", false),
+        ] {
+            let context = Context::new(Defaults::default(), resolved(line), KnownNodes::default());
+            assert_eq!(context.check_federation().is_err(), lacks, "{line}");
         }
     }
 

@@ -66,8 +66,12 @@ impl RegistrySource {
     /// Opens the registry for a command that needs one.
     pub(crate) fn open(&self, context: &Context) -> Result<OpenRegistry, Failure> {
         let registry = self.open_if_given(context)?;
-        registry
-            .ok_or_else(|| Failure::Usage("say where the registry is: --node URL or --log URL|DIR".into()))
+        registry.ok_or_else(|| {
+            Failure::Usage(
+                "say where the registry is: --node URL or --log URL|DIR; 'jurat use URL' remembers a node"
+                    .into(),
+            )
+        })
     }
 }
 
