@@ -54,6 +54,9 @@ fn only_a_log_that_extends_the_kept_checkpoint_is_consistent() {
         let checked = check(&["--kept", path(&kept)]);
         assert_eq!(checked.code, Some(code), "{size} {history}: {checked:?}");
     }
+    assert!(
+        check(&["--kept", path(&copy.join("checkpoint")), "--log", "other"]).stderr.contains("only once")
+    );
     assert_eq!((check(&[]).code, check(&["100"]).code), (Some(2), Some(2)));
 }
 

@@ -50,10 +50,7 @@ pub(crate) struct ShowArguments {
 #[command(
     after_help = "Example: jurat collusion risk PROPOSAL --approver fed:press --node http://127.0.0.1:8100"
 )]
-#[command(
-    override_usage = "jurat collusion risk [OPTIONS] --approver <FEDERATION> <--node <URL>|--log <URL|DIR>>\n       \
-    <PROPOSAL>"
-)]
+#[command(override_usage = "jurat collusion risk [OPTIONS] --approver <FEDERATION> <PROPOSAL>")]
 pub(crate) struct RiskArguments {
     /// The proposal's id, or a prefix
     #[arg(value_parser = TypedProposal::new)]

@@ -110,7 +110,7 @@ struct EndArguments {
 /// Revoke a compromised key, and warn readers about its later signatures
 #[derive(Debug, Args)]
 #[command(
-    override_usage = "jurat federation revoke-key [OPTIONS] --stolen-since <TIME> --as <FEDERATION> <KEY>",
+    override_usage = "jurat federation revoke-key [OPTIONS] --stolen-since <TIME> <KEY>",
     after_help = "Example: jurat federation revoke-key ben.pub --stolen-since 2025-03-01 \\\n    \
     --as fed:lab --key ana.key --node http://127.0.0.1:8100\n\
     The key may be retired or replaced already. A thief can rotate a key, so all its successors are\n\

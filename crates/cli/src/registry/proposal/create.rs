@@ -41,7 +41,7 @@ const DEFAULT_DAYS: u64 = 14;
 /// Put an action to the council's vote, or propose a deal to other federations
 #[derive(Debug, Args)]
 #[command(
-    override_usage = "jurat proposal create [OPTIONS] --as <FEDERATION> --description <TEXT> <--admit|--action|...>",
+    override_usage = "jurat proposal create [OPTIONS] --description <TEXT> <--admit|--action|...>",
     after_help = "Example: jurat proposal create --admit fed:lab --description 'Our partner' --as fed:press \\\n    \
     --key /var/lib/jurat/press --node http://127.0.0.1:8100\n\
     prints the proposal's id, by which the others approve it. Any quorum of the council's seats decides.\n\
