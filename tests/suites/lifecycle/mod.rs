@@ -56,8 +56,10 @@ fn play_seed(seed: u64) {
     let mut world = World::new();
     world.trace.push(format!("JURAT_LIFECYCLE_SEEDS={seed}..{}", seed + 1));
     let mut mail = Mailroom::open(&world.path("HOME"), &world.expand("NODE"));
+    let mut has_snapshot_all_tips = false;
     for _ in 0..STEPS {
         if world.disk == Disk::Sound {
+            has_snapshot_all_tips = false;
             mail.act(rng.random_range(0..30));
             mail.change(rng.random_range(0..18));
             mail.act(rng.random_range(0..30));
@@ -74,8 +76,12 @@ fn play_seed(seed: u64) {
         if world.has_ended {
             return;
         }
-        if matches!(operation.name, "lose the disk" | "roll back" | "change the key") {
-            mail.follow(&world.path("HOME"), &world.expand("NODE"));
+        let (home, url) = (world.path("HOME"), world.expand("NODE"));
+        match operation.name {
+            "take a snapshot" => has_snapshot_all_tips = true,
+            "roll back" if has_snapshot_all_tips => mail.follow_with_all_tips(&home, &url),
+            "lose the disk" | "roll back" | "change the key" => mail.follow(&home, &url),
+            _ => {}
         }
     }
     play(&mut world, &["repair the copy", "write"]);

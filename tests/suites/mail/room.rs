@@ -169,9 +169,14 @@ impl Mailroom {
 
     /// Follows the host after a restore, a rollback or a key change. It must be running.
     pub(crate) fn follow(&mut self, host: &Path, url: &str) {
+        self.tips.values_mut().for_each(|tips| tips.endangered = tips.last);
+        self.follow_with_all_tips(host, url);
+    }
+
+    /// Like [`follow`](Self::follow), after a rollback to a snapshot that has every tip.
+    pub(crate) fn follow_with_all_tips(&mut self, host: &Path, url: &str) {
         self.may_have_gaps = true;
         self.is_host_restored = true;
-        self.tips.values_mut().for_each(|tips| tips.endangered = tips.last);
         self.host = host.into();
         if self.url != url {
             // The successor has another key, which was never in the gate.
