@@ -153,6 +153,30 @@ fn an_audit_notices_a_listed_file_under_a_further_name() {
 }
 
 #[test]
+fn an_audit_notices_a_yanked_file_that_is_vouched_for_again() {
+    let log = with_keys("ci");
+    log.files("app other");
+    play(
+        &log,
+        "federation add-attestors ci.pub FOUNDER --key ci.key
+         attest app other --names --key ci.key",
+    );
+    let mut list = vec!["app", "other"];
+    for withdrawer in ["ci.key", "council/node-1"] {
+        play(&log, &format!("withdraw app.jurat --reason yanked --key {withdrawer}"));
+        assert_eq!(audit(&log, "ci.pub", &list), (0, vec![]), "{withdrawer}");
+
+        fs::remove_file(log.path().join("app.jurat")).unwrap();
+        play(&log, "attest app --names --vouch-again --key ci.key");
+        for whose in ["ci.pub", "fed:node-1"] {
+            assert_eq!(audit(&log, whose, &list), (1, vec!["app".into()]), "{withdrawer} {whose}");
+        }
+        list.push("app");
+        assert_eq!(audit(&log, "ci.pub", &list), (0, vec![]), "{withdrawer}");
+    }
+}
+
+#[test]
 fn a_signers_list_shows_the_newest_first() {
     let log = with_keys("ci");
     log.files("a b c d e");

@@ -1,6 +1,10 @@
 //! One pass over a whole log, for all that was signed in one name.
 
-use std::{collections::VecDeque, path::PathBuf, sync::Arc};
+use std::{
+    collections::{BTreeMap, VecDeque},
+    path::PathBuf,
+    sync::Arc,
+};
 
 use jurat_crypto::Digest;
 use jurat_log::Attestation;
@@ -11,6 +15,7 @@ use super::{
 };
 use crate::{
     Anchor, Extent, Failure, Found, Listing, Missing, Source,
+    rules::withdrawal::WithdrawalStatus,
     source::{
         lookup::{EntrySource, Lookup},
         query::Age,
@@ -44,6 +49,7 @@ impl Audit {
     /// digest. If there is none and the [extent is proven](Extent::is_proven), nothing else stands in this name.
     ///
     /// Once a file was signed under a listed name, each further name of it has to be listed too, and `-` stands for none.
+    /// After a withdrawal about a file, a new statement about it needs the file's line once more.
     #[must_use]
     pub fn expecting(self, files: impl IntoIterator<Item = (PathBuf, Digest)>) -> Self {
         Self { expected: Some(Expected::new(files)), ..self }
@@ -63,20 +69,16 @@ impl Audit {
         let mut lookup = view.open_files(|node| Lookup::of_log(node, Some(&anchor)))?;
         let age = Age::against(&lookup, Some(&anchor), &mut report);
 
-        let (statements, withheld) = self.scan(&mut lookup)?;
-        let describe = |lookup: &Lookup| -> Vec<Listing> {
-            let newest_first = statements.iter().rev();
-            newest_first
-                .map(|(index, statement)| Listing::looked_up(*index, statement, None, lookup))
-                .collect()
-        };
-        let mut listings = describe(&lookup);
+        let mut expected = self.expected.clone();
+        let (statements, withheld) = self.scan(&mut lookup, expected.as_mut())?;
+        let (mut listings, is_proven) = describe(&statements, expected.as_ref(), &lookup)?;
         // Only the registry tells whether a withdrawal by another key is an admin's.
         if let Some(history) = anchor.history()
             && withheld.is_empty()
-            && !listings.iter().all(Listing::has_proven_status)
+            && !is_proven
         {
-            listings = describe(&view.open_files(|node| Lookup::replay(node, &anchor, history))?);
+            let replayed = view.open_files(|node| Lookup::replay(node, &anchor, history))?;
+            (listings, _) = describe(&statements, expected.as_ref(), &replayed)?;
         }
 
         if self.expected.is_some() {
@@ -94,15 +96,18 @@ impl Audit {
     }
 
     /// Returns the statements that may be listed and the withheld entries, the oldest first.
-    fn scan(&self, lookup: &mut Lookup) -> Result<(Statements, Vec<Missing>), Failure> {
+    fn scan(
+        &self,
+        lookup: &mut Lookup,
+        mut expected: Option<&mut Expected>,
+    ) -> Result<(Statements, Vec<Missing>), Failure> {
         let (mut statements, mut withheld) = (VecDeque::new(), Vec::new());
         let (mut keys, mut seen) = (KeySet::new(self.watched.clone()), SubjectIndex::default());
-        let mut expected = self.expected.clone();
         scan::each_entry(&mut lookup.log, 0, |index, entry| {
             seen.note(index, entry);
             keys.read(index, entry, |concern| match concern {
                 Concern::Statement(statement) => {
-                    let is_expected = expected.as_mut().is_some_and(|list| list.read(&statement));
+                    let is_expected = expected.as_mut().is_some_and(|list| list.read(index, &statement));
                     statements.extend((!is_expected).then_some((index, statement)));
                 }
                 Concern::Missing(redaction) if redaction.decision().is_none() => {
@@ -119,4 +124,38 @@ impl Audit {
         lookup.claims = EntrySource::All(seen);
         keys.lack().map_or(Ok((statements, withheld)), |lack| Err(Failure::Usage(lack)))
     }
+}
+
+/// Looks up the statements, and those that bring a listed file back, the newest first. The flag is true if the log itself shows
+/// all withdrawals on which that rests.
+fn describe(
+    statements: &Statements,
+    expected: Option<&Expected>,
+    lookup: &Lookup,
+) -> Result<(Vec<Listing>, bool), Failure> {
+    let mut is_proven = true;
+    let withdrawn_at = |index, id: &Digest| {
+        if matches!(&lookup.claims, EntrySource::All(seen) if seen.about(id).is_empty()) {
+            return Ok(None);
+        }
+        let found = lookup.withdrawal(&lookup.attestation(index)?);
+        is_proven &= found.status != WithdrawalStatus::Unknown && !found.is_hearsay;
+        Ok(match found.status {
+            WithdrawalStatus::NotWithdrawn => None,
+            WithdrawalStatus::Withdrawn => found.index.max(Some(index)),
+            // It may have been withdrawn at once.
+            WithdrawalStatus::Unknown => Some(index),
+        })
+    };
+    let revivals = expected.map(|list| list.revivals(withdrawn_at)).transpose()?;
+
+    let listing =
+        |index, statement: &Attestation| (index, Listing::looked_up(index, statement, None, lookup));
+    let mut listings: BTreeMap<_, _> =
+        statements.iter().map(|(index, statement)| listing(*index, statement)).collect();
+    for index in revivals.into_iter().flatten() {
+        listings.extend([listing(index, &lookup.attestation(index)?)]);
+    }
+    is_proven &= listings.values().all(Listing::has_proven_status);
+    Ok((listings.into_values().rev().collect(), is_proven))
 }

@@ -1,14 +1,17 @@
 //! The list of all that was meant to be signed in a name.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     path::{Path, PathBuf},
 };
 
 use jurat_crypto::Digest;
-use jurat_log::{Attestation, WITHDRAWAL_TYPE, validate_attestation};
+use jurat_log::{Attestation, WITHDRAWAL_TYPE, validate_attestation, withdrawal_subject};
 
-use crate::rules::statement::{SignedFile, StatementKind};
+use crate::{
+    Failure,
+    rules::statement::{SignedFile, StatementKind},
+};
 
 /// The name of a line for content that has none, as `sha256sum` prints it for standard input.
 const NO_NAME: &str = "-";
@@ -24,6 +27,8 @@ struct ExpectedFile {
     names: Vec<PathBuf>,
     /// True once a statement has bound one of the names. Until then, they may be mere labels.
     are_signed: bool,
+    /// The first index of each statement about the file, by the subject of its withdrawals. Anyone can log a statement again.
+    statements: BTreeMap<Digest, u64>,
 }
 
 impl Expected {
@@ -36,7 +41,7 @@ impl Expected {
     }
 
     /// Reads the next statement, and returns true if the list accounts for it.
-    pub(super) fn read(&mut self, attestation: &Attestation) -> bool {
+    pub(super) fn read(&mut self, index: u64, attestation: &Attestation) -> bool {
         let Ok(statement) = validate_attestation(attestation) else { return false };
         // A withdrawal vouches for nothing. But a finding counts for readers, whatever its type.
         if statement.predicate_type() == WITHDRAWAL_TYPE
@@ -47,11 +52,40 @@ impl Expected {
 
         let mut has_all = true;
         let subjects = SignedFile::all_in(attestation);
+        let id = withdrawal_subject(attestation);
         for digest in statement.subjects().iter().map(jurat_log::Subject::sha256) {
             let listed = digest.and_then(|digest| Some((digest, self.files.get_mut(&digest)?)));
-            has_all &= listed.is_some_and(|(digest, listed)| listed.read(&digest, &subjects));
+            has_all &= listed.is_some_and(|(digest, listed)| {
+                listed.statements.entry(id).or_insert(index);
+                listed.read(&digest, &subjects)
+            });
         }
         has_all
+    }
+
+    /// Returns the statements that follow a withdrawal about their file, unless the list repeats the file's line for each
+    /// such return. A thief could otherwise vouch for a yanked release.
+    ///
+    /// `withdrawn_at` gets a statement's index and the subject of its withdrawals.
+    pub(super) fn revivals(
+        &self,
+        mut withdrawn_at: impl FnMut(u64, &Digest) -> Result<Option<u64>, Failure>,
+    ) -> Result<BTreeSet<u64>, Failure> {
+        let mut revivals = BTreeSet::new();
+        for file in self.files.values().filter(|file| file.statements.len() > 1) {
+            let statements: BTreeMap<_, _> = file.statements.iter().map(|(id, index)| (*index, id)).collect();
+            let mut returns = BTreeSet::new();
+            for (index, id) in &statements {
+                let next = withdrawn_at(*index, id)?
+                    .and_then(|withdrawal| statements.range(withdrawal + 1..).next());
+                returns.extend(next.map(|(index, _)| *index));
+            }
+            let repeated_lines = file.names.len() - BTreeSet::from_iter(&file.names).len();
+            if let Some(first) = returns.iter().nth(repeated_lines) {
+                revivals.extend(statements.range(first..).map(|(index, _)| *index));
+            }
+        }
+        Ok(revivals)
     }
 }
 
