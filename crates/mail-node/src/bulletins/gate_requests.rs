@@ -15,6 +15,7 @@ use super::{
     drafts::{Draft, Packed},
     files::Staged,
     seconds,
+    thefts::marked_name,
 };
 
 /// Approximate size of the posts in one answer, in bytes.
@@ -387,7 +388,7 @@ impl ExchangeThread {
             written: note.written.map(|written| rfc3339_seconds(written.second.into())),
             epoch: note.epoch,
             kind: "post".into(),
-            from: self.name_of_member(&note.by),
+            from: marked_name(&self.name_of_member(&note.by), self.stolen_key_of(&note.by).as_deref()),
             content: None,
             file: None,
             reply_to: None,

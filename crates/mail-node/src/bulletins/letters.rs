@@ -16,6 +16,7 @@ use super::{
     ExchangeThread,
     drafts::{Draft, Packed},
     seconds,
+    thefts::marked_name,
 };
 
 /// Size of the contents in one answer from which sealed files are left out, in bytes.
@@ -280,12 +281,14 @@ impl ExchangeThread {
             None => (letter.length, letter.file.clone(), letter.reply_to),
         };
         let time = |second: u32| rfc3339_seconds(second.into());
+        let from = match letter.writer {
+            Writer::Member if !exchange.mail().is_orphan(&letter.id) => self.name_of_member(&letter.from),
+            _ => HEXLOWER.encode(letter.from.as_bytes()),
+        };
+        let stolen_key_of = self.stolen_key_of(&letter.from);
         LetterJson {
             id: letter.id.to_string(),
-            from: match letter.writer {
-                Writer::Member if !exchange.mail().is_orphan(&letter.id) => self.name_of_member(&letter.from),
-                _ => HEXLOWER.encode(letter.from.as_bytes()),
-            },
+            from: marked_name(&from, stolen_key_of.as_deref()),
             from_anybody: letter.writer == Writer::Anybody,
             time: time(letter.time),
             arrived: time(letter.arrived),
@@ -299,7 +302,7 @@ impl ExchangeThread {
                 leaf_hash: leaf_hash(&order),
                 time: self.commitments.time_of(index).map(|time| rfc3339_seconds(time.0 / 1_000)),
             }),
-            stolen_key_of: self.stolen_key_of(&letter.from),
+            stolen_key_of,
         }
     }
 }

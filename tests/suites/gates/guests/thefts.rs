@@ -264,7 +264,7 @@ fn a_stolen_key_that_keeps_its_seat_gets_no_letters_or_posts() {
     room.until("dm send DIR4 --to node-1 --text trust-me", "");
     room.until("dm inbox DIR1 --keep", "node-4 (stolen key)  trust-me");
     let handled = room.run("dm inbox DIR1 --keep --exec env");
-    for variable in ["JURAT_FROM=node-4", "JURAT_STOLEN_KEY_OF=node-4"] {
+    for variable in ["JURAT_FROM=node-4 (stolen key)", "JURAT_STOLEN_KEY_OF=node-4"] {
         assert!(handled.success().stdout.lines().any(|line| line == variable), "{variable}");
     }
     let letter = room.run("dm inbox DIR1 --json").success().json_lines().pop().unwrap();
@@ -279,7 +279,7 @@ fn a_stolen_key_that_keeps_its_seat_gets_no_letters_or_posts() {
         posts.as_array().unwrap().iter().find(|note| note["kind"] == "post").unwrap(),
     ];
     for json in marked {
-        assert!(json["from"] == "node-4" && json["stolen_key_of"] == "node-4", "{json}");
+        assert!(json["from"] == "node-4 (stolen key)" && json["stolen_key_of"] == "node-4", "{json}");
     }
     assert_eq!(posts[0].get("stolen_key_of"), None, "node-1 has invited this node");
     let sent = room.json("dm sent DIR2");
@@ -349,7 +349,7 @@ fn a_guest_with_a_new_laptop_gets_her_name_back_only_on_the_owners_word() {
     room.assert_refused(&format!("dm write --node URL2 --to {old} --text late"), "reported stolen");
     room.until("dm inbox DIR2 --all", &format!("{ANA} (stolen key)  first"));
     let letter = room.json("dm inbox DIR2 --all");
-    assert!(letter["from"] == old && letter["stolen_key_of"] == ANA, "{letter}");
+    assert!(letter["from"] == format!("{ANA} (stolen key)") && letter["stolen_key_of"] == ANA, "{letter}");
     room.until_ends("dm inbox ana", |ran| ran.stderr.contains("this guest's key is reported stolen"));
 
     let port = room.ports.base() + 2;

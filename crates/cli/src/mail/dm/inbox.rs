@@ -7,9 +7,7 @@ use std::{
 
 use clap::Args;
 use jurat_crypto::{Digest, Phrase};
-use jurat_mail_node::{
-    HeldFile, LetterJson, OwnerAnswer, OwnerRequest, ReaderAnswer, ReaderRequest, marked_name,
-};
+use jurat_mail_node::{HeldFile, LetterJson, OwnerAnswer, OwnerRequest, ReaderAnswer, ReaderRequest};
 use serde::Serialize;
 
 use crate::{
@@ -34,7 +32,7 @@ use crate::{
     messages again; your node keeps them for a week (mail.keep_read_days), or until `jurat dm erase`.\n\
     Answer a member or guest with `jurat dm send --reply-to`, and anyone else with `jurat dm answer`.\n\
     --exec gives a message to a command on its standard input, and its metadata in JURAT_ID, JURAT_FROM,\n\
-    JURAT_TIME, JURAT_FILE and JURAT_REPLY_TO. Trust JURAT_FROM only if JURAT_STOLEN_KEY_OF is empty.\n\
+    JURAT_TIME, JURAT_FILE and JURAT_REPLY_TO. JURAT_STOLEN_KEY_OF names the owner of a stolen key.\n\
     If the command fails, the message stays unread and is skipped. A file stays unread until it is\n\
     saved. Lost messages and gaps are listed too.")]
 pub(crate) struct Arguments {
@@ -199,7 +197,7 @@ fn describe(letter: &LetterJson, content: &Received, saved: Option<&Path>) -> St
         line += &format!("  (arrived {arrived})");
     }
     line += &source_name(letter).map_or_else(|| "  ".into(), |name| format!("  {name}  anybody, "));
-    line += &marked_name(&letter.from, letter.stolen_key_of.as_deref());
+    line += &letter.from;
     if let Some(id) = &letter.reply_to {
         line += &format!("  (answers {})", short_id(id));
     }

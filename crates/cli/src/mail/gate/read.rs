@@ -9,7 +9,6 @@ use clap::Args;
 use jurat_mail::FileState;
 use jurat_mail_node::{
     GateJson, GateRequest, HeldNote, NoteJson, PlacedNoteJson, ReaderAnswer, ReaderRequest, Selection,
-    marked_name,
 };
 use serde::Serialize;
 
@@ -36,7 +35,7 @@ use crate::{
     (mail.keep_read_days). To erase it, use `jurat gate erase`; to answer a post, `jurat gate post\n\
     --reply-to`. A file stays unread until it is saved. --exec gives a post to a command on its\n\
     standard input, and its metadata in JURAT_ID, JURAT_FROM, JURAT_TIME, JURAT_GATE, JURAT_FILE\n\
-    and JURAT_REPLY_TO. Trust JURAT_FROM only if JURAT_STOLEN_KEY_OF is empty. If the command fails,\n\
+    and JURAT_REPLY_TO. JURAT_STOLEN_KEY_OF names the owner of a stolen key. If the command fails,\n\
     the post stays unread.")]
 #[expect(clippy::struct_excessive_bools, reason = "they are flags")]
 pub(crate) struct Arguments {
@@ -234,9 +233,9 @@ impl GateReader<'_> {
         let HeldNote { file, missing, .. } = held;
         let note = &NoteJson { stolen_key_of: held.stolen_key_of.clone(), ..held.note.clone() };
         let stolen_key_of = note.stolen_key_of.as_deref();
-        let author = marked_name(&note.from, stolen_key_of);
+        let author = &note.from;
         if note.kind != "post" {
-            self.print(note, 0, &format!("({})", done(&author, note)));
+            self.print(note, 0, &format!("({})", done(author, note)));
             return Ok(true);
         }
         if *missing > 0 {
