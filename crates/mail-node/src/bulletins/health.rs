@@ -109,6 +109,8 @@ impl ExchangeThread {
                 u64::from(reached.abs_diff(seconds(now))) <= guest.freshness().as_secs()
             })
         });
+        // One member alone may lack some of a guest's mail.
+        let has_all = self.standing.guest().is_none() || exchange.has_visited_enough(now);
         let is_stalled = self.standing.guest().is_some_and(|guest| guest.stall().is_some());
         let files = self.bulletins.files.offers();
         let is_solo = self.standing.member().is_some() && self.standing.history().council().size() == 1;
@@ -119,7 +121,7 @@ impl ExchangeThread {
 
         Health {
             alarms: self.alarms(exchange),
-            up_to_date: is_recent && !is_stalled && !self.is_cut_off(exchange),
+            up_to_date: is_recent && has_all && !is_stalled && !self.is_cut_off(exchange),
             last_reached: reached.map(|reached| rfc3339_seconds(reached.into())),
             unsent_messages: exchange.unsent_letters(),
             unsent_items: exchange.unsent_items(),

@@ -41,7 +41,10 @@ pub(crate) fn with_warnings(dir: &Path, result: Result<(), Failure>, output: Out
 pub(crate) fn warnings(health: &Health) -> Vec<String> {
     let mut lines = health.alarms.clone();
     if !health.up_to_date {
-        lines.push(format!("mail may be waiting: {}", last_contact(health)));
+        lines.push(format!(
+            "mail may be waiting, until enough members have responded: {}",
+            last_contact(health)
+        ));
     }
 
     let unsent = [

@@ -48,7 +48,8 @@ impl BulletinExchange {
     }
 
     /// Returns true if more members than can be faulty have lately had nothing more for this guest.
-    pub(in crate::bulletins) fn has_visited_enough(&self, now: Now) -> bool {
+    #[must_use]
+    pub fn has_visited_enough(&self, now: Now) -> bool {
         let recent = self.guests.emptied.values().filter(|time| time.abs_diff(now.wall.0) < VISITED_MILLIS);
         recent.count() > self.faulty_hosts()
     }
