@@ -229,6 +229,18 @@ fn equal_files_have_one_verdict_each_and_swapped_ones_are_noticed() {
 }
 
 #[test]
+fn a_file_with_its_own_receipt_discloses_no_other_name_of_its_folder() {
+    let solo = Solo::start();
+    solo.files("case/report case/informant");
+    solo.attest("case --manifest").success();
+    solo.attest("case/report").success();
+    let has_manifest =
+        |files, zip| pack(&solo, files, zip).into_iter().any(|(name, _)| name.ends_with("case.jurat.json"));
+    assert!(!has_manifest("case/report", "alone.zip"));
+    assert!(has_manifest("case/report case.jurat.json", "dated.zip"));
+}
+
+#[test]
 fn a_pack_survives_a_mac() {
     let solo = Solo::start();
     solo.files("caf\u{e9}");

@@ -228,7 +228,7 @@ impl PackSelection {
         }
 
         // Any other manifest tells of other names, so it is packed only if the file has no evidence without it, if it
-        // is a finding, or if it is public and proves its signer's earliest date.
+        // is a finding, or if it is public, lists no folder, and proves its signer's earliest date.
         let is_packed = |path: &Path| {
             target.named.manifests.contains(path)
                 || located(path).is_some_and(|path| self.chosen.contains(&path))
@@ -263,7 +263,15 @@ impl PackSelection {
                 && let Some(manifest) = manifest
                 && !self.sources.contains_key(&paths::spell(&place_of(manifest, name)))
             {
-                self.add_other_manifest(name, manifest, matcher)?;
+                if manifest.folder {
+                    // A date is no reason to disclose the names of other files.
+                    let shown = names::shown(&manifest.path);
+                    self.notices.insert(format!(
+                        "{shown} proves an earlier date, but lists a whole folder: name it too if it may be packed"
+                    ));
+                } else {
+                    self.add_other_manifest(name, manifest, matcher)?;
+                }
             }
         }
         Ok(())
