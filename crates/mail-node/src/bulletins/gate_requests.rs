@@ -185,7 +185,7 @@ pub struct NoteJson {
     pub epoch: u64,
     /// `post`; `change` of the members, or of its author's keys; `joined`, when this node was admitted.
     pub kind: String,
-    /// Name of the author, or the author's key if it left the council.
+    /// Name of the author, or the author's key if it left the council. For a stolen key it is `OWNER (stolen key)`.
     pub from: String,
     /// Content of a post, in base64; absent if it is a sealed file.
     #[serde(skip_serializing_if = "Option::is_none")]

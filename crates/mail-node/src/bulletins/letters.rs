@@ -63,7 +63,7 @@ pub struct LetterJson {
     /// The letter's id, in hexadecimal.
     pub id: String,
     /// The member that wrote it, or its link key in hexadecimal if it has left; with `from_anybody` the signing
-    /// key.
+    /// key. For a stolen key it is `OWNER (stolen key)`.
     pub from: String,
     /// True if the letter came from a non-member.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

@@ -54,6 +54,18 @@ impl Newsroom {
 }
 
 #[test]
+fn a_guest_is_warned_until_more_members_than_can_be_faulty_have_responded() {
+    let (room, node, _) = newsroom(4, "--follow URL1");
+    let inbox = room.run("dm inbox ana");
+    assert!(inbox.success().stderr.contains("mail may be waiting"), "{inbox:?}");
+
+    node.stop();
+    room.run("peer add ana URL2").success();
+    let _node = room.switch_on("ana");
+    room.until_ends("dm inbox ana", |ran| ran.code == Some(0) && !ran.stderr.contains("mail may be waiting"));
+}
+
+#[test]
 fn a_note_and_its_files_outlast_a_holiday_and_a_missed_gate_says_how_to_get_back() {
     let (mut room, node, ana) = newsroom(1, "--follow URL1");
     room.until("gate create DIR1 news", "");
