@@ -60,7 +60,7 @@ pub enum Failure {
     /// A source leaves a question open: it withholds an entry, has pruned one, or proves too little.
     #[error("{0}")]
     Incomplete(String),
-    /// A source's checkpoint is too old to rely on, or behind that of another node.
+    /// A source's checkpoint is too old to rely on, is behind that of another node, or doesn't extend a remembered one.
     #[error("{0}")]
     Stale(String),
     /// The log has fewer entries than an earlier checkpoint or a receipt proves. If that lasts, it has lost some.

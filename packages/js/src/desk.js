@@ -221,8 +221,8 @@ export class Desk {
    */
   entriesAbout(sha256, index) {
     return this.nodes.ask(async (lookup) => {
-      const { checkpoint, proven } = await lookup.open(sha256);
-      return checkpoint.size > index && checkpoint.size >= lookup.target ? proven.entries : null;
+      const { checkpoint, proven, setback } = await lookup.open(sha256);
+      return !setback && checkpoint.size > index && checkpoint.size >= lookup.target ? proven.entries : null;
     });
   }
 
@@ -281,6 +281,7 @@ export class Desk {
     try {
       // One proof settles the usual case, a file's first statement.
       const search = await this.search(lookup, sha256);
+      if (search?.setback) throw unusable(search.setback);
       if ((search?.checkpoint.size ?? 0n) < lookup.target) throw unusable("the node is behind another");
       const staleness = search ? stalenessOf(lookup, search, claims.length > 0) : undefined;
       if (!search || search.proven.entries === 0) {

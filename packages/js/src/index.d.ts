@@ -862,13 +862,13 @@ export function readAnchor(anchor: Text | Anchor, options?: { network?: string }
 export function requireWitnesses(history: Text | Anchor, policy: Text | Anchor): Anchor;
 
 /**
- * The largest checkpoint that you have seen of one log. Nothing is stored for you: keep `String(memory)`, and give it as
+ * The checkpoints that one log must extend. Nothing is stored for you: keep `String(memory)`, and give it as
  * `saved` in the next run. An anchor that requires witnesses needs a memory of its own, since their checkpoint lags.
  */
 export class Memory {
   constructor(saved?: string);
   /**
-   * Forgets the checkpoint, and stops counting earlier receipts. Call it only if the log's operator has told you that a
+   * Forgets the checkpoints, and stops counting earlier receipts. Call it only if the log's operator has told you that a
    * restore has lost entries: their withdrawals are lost too.
    */
   acceptLoss(): void;
@@ -876,8 +876,8 @@ export class Memory {
 }
 
 /**
- * Holds every source to the largest checkpoint in a memory, and adds to it those of nodes and receipts. A node that shows
- * fewer entries gets a few seconds to catch up. Then no file is trusted or vouched for on its word.
+ * Holds every source to the checkpoints in a memory, and adds to it those of nodes and receipts. If a log doesn't extend
+ * them, no file is trusted or vouched for on its word. A node that lags gets a few seconds to catch up.
  */
 export function withMemory(anchor: Text | Anchor, memory: Memory): Anchor;
 

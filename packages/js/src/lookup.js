@@ -5,7 +5,7 @@ import { parseCheckpoint } from "./checkpoint.js";
 import { Failure, reportOf } from "./failure.js";
 import { dateOf, readStanding } from "./identity.js";
 import { fieldsOf, itemsOf, textOf } from "./json.js";
-import { remember } from "./memory.js";
+import { compareWithMemory } from "./memory.js";
 import { parseNote } from "./note.js";
 import { atMost, MOMENT_MS, PAUSE_MS } from "./poll.js";
 import { checkProof, UNPROVEN } from "./proof.js";
@@ -99,7 +99,7 @@ export class Lookup {
   /**
    * Gets a verified checkpoint, with a proof about the digest unless the log is only published.
    * @param {string} sha256
-   * @param {Head} [first] The checkpoint of an earlier search, to which this one must keep.
+   * @param {Head & { setback?: string | null }} [first] The checkpoint of an earlier search, to which this one must keep.
    */
   async open(sha256, first) {
     let head = await this.headFor(sha256, first);
@@ -116,7 +116,6 @@ export class Lookup {
       await this.floor.pause(head.checkpoint.size);
       head = await this.headFor(sha256);
     }
-    remember(this.anchor, head.note);
 
     const { size, root, extensions } = head.checkpoint;
     if (this.tiles?.size !== size || !equal(this.tiles.root, root)) {
@@ -127,7 +126,10 @@ export class Lookup {
     if (this.records?.checkpoint.extensions.join("\n") !== extensions.join("\n")) this.records = null;
     // Only with a proof is it known that the members vouch for the subject map.
     if (head.proof !== null) this.records ??= new Records(this.source, head.checkpoint, this.tiles);
-    return { ...head, sha256, tiles: this.tiles, records: this.records, isPacked: this.isPack };
+    const { tiles, records } = this;
+    // The bad news in a log that has forked still counts, and so does the fork that a receipt proves.
+    const setback = first ? first.setback : await compareWithMemory(this.anchor, head, tiles);
+    return { ...head, sha256, tiles, records, setback, isPacked: this.isPack };
   }
 
   /** @param {string} sha256 @param {Head} [first] */
@@ -322,6 +324,12 @@ export class Listing {
 
   /** @returns {AsyncGenerator<Entry>} */
   async *[Symbol.asyncIterator]() {
+    yield* this.entries();
+    if (this.search.setback) throw unusable(this.search.setback);
+  }
+
+  /** @returns {AsyncGenerator<Entry>} */
+  async *entries() {
     const { lookup, search } = this;
     const { sha256, tiles, chain, checkpoint } = search;
     for await (const index of chain ? lookup.listedOrProven(search, this.attestor) : lookup.scanned(search)) {
@@ -349,13 +357,13 @@ export class Listing {
   async *withThoseOf(signer) {
     const { lookup, search } = this;
     try {
-      yield* this;
+      yield* this.entries();
     } catch (error) {
       const mayScan = error instanceof Failure && lookup.isForWriter && search.chain;
-      if (mayScan) yield* new Listing(lookup, withoutProof(search));
+      if (mayScan) yield* new Listing(lookup, withoutProof(search)).entries();
       throw error;
     }
-    if (this.isCutShort) yield* new Listing(lookup, search, signer);
+    if (this.isCutShort) yield* new Listing(lookup, search, signer).entries();
   }
 
   /** Makes the pass without a request, for a reader who has the digest's only entry. @param {Entry} entry */
@@ -369,10 +377,10 @@ export class Listing {
     return this.redacted.find(({ decision }) => decision === null);
   }
 
-  /** Whether the source is known to have left an index out of its list, or to lack entries that another has. */
+  /** Whether the source is known to have left an index out of its list, or to lack entries that the log has had. */
   get lacksIndexes() {
-    const { chain, checkpoint, sha256 } = this.search;
-    if (checkpoint.size < this.lookup.target || this.lookup.lacksInclusion(sha256)) return true;
+    const { chain, checkpoint, sha256, setback } = this.search;
+    if (setback || checkpoint.size < this.lookup.target || this.lookup.lacksInclusion(sha256)) return true;
     return this.isCutShort || (chain !== null && !equal(chainOf(this.indexes), chain));
   }
 

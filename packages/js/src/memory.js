@@ -1,23 +1,28 @@
-// The largest checkpoint that a client has seen. A node can't take it back to an older state of the log, which may lack
-// a withdrawal and still be dated within the hour.
+// The checkpoints that a client has seen. A node can't take it to an older state of the log, or to another history. Either
+// may lack a withdrawal and still be dated within the hour.
 //
-// Only the present council's word is kept. The keys of an ended epoch could sign a huge tree, and so lock a client out.
+// A checkpoint stays until a log is proven to extend it. A larger receipt proves no such thing, so there may be several.
+//
+// Only the present council's word is added. The keys of an ended epoch could sign a huge tree, and so lock a client out.
 
 import { parseCheckpoint } from "./checkpoint.js";
-import { Failure } from "./failure.js";
-import { fieldsOf } from "./json.js";
+import { Failure, reportOf } from "./failure.js";
+import { fieldsOf, itemsOf } from "./json.js";
 import { parseNote } from "./note.js";
+import { isStale } from "./outcome.js";
 import { atMost } from "./poll.js";
 import { unusable } from "./source.js";
 
 /** @import { Anchor } from "./anchor.js" */
 /** @import { Checkpoint } from "./checkpoint.js" */
 /** @import { Responses } from "./responses.js" */
+/** @import { Tiles } from "./tiles.js" */
 /** @typedef {{ note: ReturnType<typeof parseNote>, checkpoint: Checkpoint }} Signed */
 
 /** Time that the nodes get if none shows as much as is known. A follower asks its sources every two seconds. */
 const CATCHING_UP_MS = 5000;
 const PAUSE_MS = 250;
+const MAX_CHECKPOINTS = 16;
 
 /** @param {string} text @returns {Signed} */
 function parseSigned(text) {
@@ -25,28 +30,43 @@ function parseSigned(text) {
   return { note, checkpoint: parseCheckpoint(note.text) };
 }
 
-/** @param {Signed | null} signed */
-const timeOf = (signed) => Number(signed?.checkpoint.batch?.time ?? 0);
+/** @param {Signed} signed */
+const timeOf = (signed) => Number(signed.checkpoint.batch?.time ?? 0);
 
 export class Memory {
   /** @param {string} [saved] */
   constructor(saved = "{}") {
-    const { checkpoint, loss_accepted: accepted } = fieldsOf(JSON.parse(saved));
-    /** @type {Signed | null} */
-    this.largest = typeof checkpoint === "string" ? parseSigned(checkpoint) : null;
+    const { checkpoint, earlier, loss_accepted: accepted } = fieldsOf(JSON.parse(saved));
+    /** The largest comes last. @type {Signed[]} */
+    this.seen = [...itemsOf(earlier), checkpoint].filter((text) => typeof text === "string").map(parseSigned);
     /** The time up to which receipts may be of lost entries. @type {number | undefined} */
     this.lossAccepted = typeof accepted === "number" ? accepted : undefined;
   }
 
+  /** @returns {Signed | undefined} */
+  get largest() {
+    return this.seen[this.seen.length - 1];
+  }
+
   acceptLoss() {
     // This device's clock may be behind the log's.
-    this.lossAccepted = Math.max(Date.now(), timeOf(this.largest), this.lossAccepted ?? 0);
-    this.largest = null;
+    this.lossAccepted = Math.max(Date.now(), ...this.seen.map(timeOf), this.lossAccepted ?? 0);
+    this.seen = [];
   }
 
   toString() {
-    return JSON.stringify({ checkpoint: this.largest?.note.whole ?? null, loss_accepted: this.lossAccepted });
+    const notes = this.seen.map(({ note }) => note.whole);
+    const checkpoint = notes.pop() ?? null;
+    return JSON.stringify({ checkpoint, earlier: notes.length ? notes : undefined, loss_accepted: this.lossAccepted });
   }
+}
+
+/** @param {Signed[]} seen @param {Signed} signed */
+function including(seen, signed) {
+  const all = [...seen, signed].sort((one, other) => Number(one.checkpoint.size - other.checkpoint.size));
+  // The first are the last that a node has shown and the client's own next receipt. The last cover the most entries.
+  if (all.length > MAX_CHECKPOINTS) all.splice(MAX_CHECKPOINTS / 2, 1);
+  return all;
 }
 
 /** @param {Anchor} anchor @param {Signed} signed */
@@ -69,28 +89,74 @@ const isPresent = (anchor, signed) =>
 /** @param {Anchor} anchor @param {Signed} receipt */
 const mayBeLost = ({ memory }, receipt) => timeOf(receipt) <= (memory?.lossAccepted ?? -1);
 
-/** Keeps a node's checkpoint if it is the largest so far. @param {Anchor} anchor @param {string} note */
-export function remember(anchor, note) {
+/** A later change of the council contradicts a checkpoint that its predecessor has signed beyond it. @param {Anchor} anchor @param {Signed} signed */
+const isByCouncil = (anchor, signed) => isEndorsed(anchor.requiring(null), signed);
+
+/** Adds a checkpoint if it is the largest so far. @param {Anchor} anchor @param {Signed} signed */
+function remember(anchor, signed) {
   const { memory } = anchor;
-  if (!memory || memory.largest?.note.whole === note) return;
-  const signed = parseSigned(note);
-  const kept = memory.largest;
-  if (anchor.remembersLaterEpoch()) return;
-  // A later change of the council contradicts a checkpoint that its predecessor has signed beyond it.
-  if (kept && kept.checkpoint.size >= signed.checkpoint.size && isEndorsed(anchor.requiring(null), kept)) return;
-  if (isPresent(anchor, signed)) memory.largest = signed;
+  if (!memory || memory.largest?.note.whole === signed.note.whole || anchor.remembersLaterEpoch()) return;
+  let place = memory.seen.length - 1;
+  while (place >= 0 && !isByCouncil(anchor, memory.seen[place])) place -= 1;
+  if (place >= 0 && memory.seen[place].checkpoint.size >= signed.checkpoint.size) return;
+  if (isPresent(anchor, signed)) memory.seen = including(memory.seen.slice(0, place + 1), signed);
 }
 
-/** Keeps a receipt's checkpoint if it is the largest so far. @param {Anchor} anchor @param {Signed} receipt */
+/** Adds a receipt's checkpoint if it is the largest so far. @param {Anchor} anchor @param {Signed} receipt */
 export function rememberReceipt(anchor, receipt) {
-  if (!mayBeLost(anchor, receipt)) remember(anchor, receipt.note.whole);
+  if (!mayBeLost(anchor, receipt)) remember(anchor, receipt);
+}
+
+/**
+ * Returns a reason unless a log extends each remembered checkpoint up to its size. Its own then takes their place.
+ * @param {Anchor} anchor
+ * @param {{ note: string, proof: string | null, proven: { as_of: string | null } }} head
+ * @param {Tiles} tiles
+ */
+export async function compareWithMemory(anchor, { note, proof, proven }, tiles) {
+  const { memory } = anchor;
+  if (!memory || (memory.seen.length === 1 && memory.seen[0].note.whole === note)) return null;
+  const shown = parseSigned(note);
+  // Such a log is stale in any case.
+  if (anchor.remembersLaterEpoch() || !isPresent(anchor, shown)) return null;
+
+  const { origin, size } = shown.checkpoint;
+  const covered = memory.seen.filter(({ checkpoint }) => checkpoint.size <= size && checkpoint.origin === origin);
+  for (const kept of covered) {
+    const known = `an earlier checkpoint or receipt of size ${kept.checkpoint.size}`;
+    try {
+      if ((await tiles.beginsWith(kept.checkpoint)) || !isByCouncil(anchor, kept)) continue;
+      return staleMessage(`it has forked, and doesn't extend ${known}`);
+    } catch (error) {
+      const { reason } = reportOf(error);
+      if (!isByCouncil(anchor, kept)) continue;
+      rememberReceipt(anchor, shown);
+      return staleMessage(`it can't prove that it extends ${known} (${reason})`);
+    }
+  }
+
+  // An idle log's last batch is older than the accepted loss too, but only an old copy has lost entries.
+  const isLive = proof !== null && !(proven.as_of && isStale(proven.as_of, Date.now()));
+  const isDatedSince = Date.parse(proven.as_of ?? "") > (memory.lossAccepted ?? 0);
+  if (mayBeLost(anchor, shown) && !isDatedSince && !isLive) return null;
+  // Another call may have added a checkpoint or accepted a loss meanwhile.
+  const others = memory.seen.filter((kept) => !covered.includes(kept));
+  if (others.length < memory.seen.length) memory.seen = including(others, shown);
+  else remember(anchor, shown);
+  return null;
+}
+
+/** @param {string} problem */
+function staleMessage(problem) {
+  const step = "If its operator confirms that a restore has lost entries, call acceptLoss() on the anchor's Memory";
+  return `the log is stale: ${problem}; try again, or ask another node. ${step}`;
 }
 
 /** Returns the size that the log must have at least. @param {Anchor} anchor */
 function rememberedSize(anchor) {
-  const kept = anchor.memory?.largest;
-  const counts = kept && (isPresent(anchor, kept) || (!anchor.required && anchor.remembersLaterEpoch()));
-  return counts ? kept.checkpoint.size : 0n;
+  /** @param {Signed} kept */
+  const counts = (kept) => isPresent(anchor, kept) || (!anchor.required && anchor.endsBefore(kept.checkpoint));
+  return [...(anchor.memory?.seen ?? [])].reverse().find(counts)?.checkpoint.size ?? 0n;
 }
 
 /** The size that a log must show during one call. The call's own entries don't raise it, since they withdraw nothing. */
@@ -122,8 +188,6 @@ export class Floor {
 
   /** @param {bigint} shown */
   failure(shown) {
-    const problem = `the log is stale: it shows size ${shown}, but an earlier checkpoint or receipt proves ${this.size}`;
-    const step = "If its operator confirms that a restore has lost entries, call acceptLoss() on the anchor's Memory";
-    return unusable(`${problem}; try again, or ask another node. ${step}`);
+    return unusable(staleMessage(`it shows size ${shown}, but an earlier checkpoint or receipt proves ${this.size}`));
   }
 }

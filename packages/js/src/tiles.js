@@ -1,9 +1,11 @@
 // A log's tree, read from its tiles (C2SP tlog-tiles) and checked against a checkpoint.
 
-import { equal, hash } from "./bytes.js";
+import { equal, hash, parseHexHash } from "./bytes.js";
+import { reportOf } from "./failure.js";
+import { itemsOf } from "./json.js";
 import { Reader } from "./reader.js";
 import { unusable } from "./source.js";
-import { isIncluded, node } from "./tree.js";
+import { isIncluded, isPrefix, node } from "./tree.js";
 
 /** @import { Checkpoint } from "./checkpoint.js" */
 /** @import { Source } from "./source.js" */
@@ -42,6 +44,20 @@ export class Tiles {
     const root = await this.subtree(0n, size);
     this.roots.set(size, root);
     return root;
+  }
+
+  /** Whether the tree extends an earlier one. Throws if the source proves neither that nor the opposite. @param {Checkpoint} earlier */
+  async beginsWith(earlier) {
+    try {
+      return earlier.size === 0n || equal(await this.rootAt(earlier.size), earlier.root);
+    } catch (error) {
+      // A node that has pruned the tiles of an earlier size still gives a consistency proof.
+      const path = `consistency-proof?old_size=${earlier.size}&size=${this.size}`;
+      const { proof } = await this.source.json(path).catch((other) => Promise.reject(reportOf(other) && error));
+      const hashes = itemsOf(proof).flatMap((text) => parseHexHash(text) ?? []);
+      if (isPrefix(earlier, this, hashes)) return true;
+      throw error;
+    }
   }
 
   /** Returns the inclusion proof of an entry. @param {bigint} index @param {Uint8Array} entry */

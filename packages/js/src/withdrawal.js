@@ -173,7 +173,7 @@ async function findWithdrawal(keys, claim, context, standing) {
   const { withheld } = listing;
   if (withheld) throw unusable(`entry ${withheld.index} is ${withheld.reason}`);
   if (!areRolesKnown) throw unusable("the log doesn't say whose key signed a withdrawal");
-  if (listing.isBroken) throw unusable("the list of withdrawals is incomplete");
+  if (listing.isBroken) throw unusable(search.setback ?? "the list of withdrawals is incomplete");
   if (!listing.isComplete) throw unusable(ONLY_A_COPY);
   return withWithdrawal(claim, { ...known, status: "not-withdrawn", ignored });
 }

@@ -1,11 +1,12 @@
-// A client never goes back to a shorter log than it has seen, or than its receipts prove.
+// A client never goes to a log that doesn't extend the one that it has seen, or that its receipts prove.
 
 import assert from "node:assert/strict";
 import { cpSync, readFileSync, renameSync } from "node:fs";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
-import { attest, digest, generateKey, Memory, updateAnchor, verify, withdraw, withMemory } from "../src/index.js";
+import { attest, digest, find, generateKey, Memory, updateAnchor, verify, withdraw, withMemory } from "../src/index.js";
 import { attestFile, saveReceipt } from "../src/node.js";
+import { isPrefix, node } from "../src/tree.js";
 import { Log, skip } from "./log.js";
 
 const STALE = /the log is stale.*acceptLoss/;
@@ -23,6 +24,101 @@ async function started(t) {
   t.after(() => log.remove());
   return log;
 }
+
+async function fill(log, count) {
+  log.write("desk.key", await key.export());
+  const digests = Array.from({ length: count }, (_, number) => `sha256:${String(number).padStart(64, "a")}`);
+  log.run(`attest ${digests.join(" ")} --key desk.key --node ${log.url}`);
+}
+
+const outcomeOf = async (log, file, receipt, memory, node = log.url) =>
+  (await verify(file, receipt, withMemory(log.anchor, memory), { node, attestors: [key.vkey] })).outcome;
+
+test("a log that has lost a withdrawal stays stale however it grows", { skip }, async (t) => {
+  const log = await started(t);
+  const sign = async (file) => (await attest(file, key, log.url, log.anchor)).receipt;
+  const [receipt, early] = [await sign("app"), await sign("early")];
+  await withdraw(early, "draft", key, log.url, log.anchor);
+  await log.stop();
+  cpSync(log.path("log"), log.path("snapshot"), { recursive: true, filter: (path) => !path.endsWith("socket") });
+  await log.start();
+  const [author, reader] = [new Memory(), new Memory()];
+  await withdraw(receipt, "back door", key, log.url, withMemory(log.anchor, author));
+  assert.equal(await outcomeOf(log, "app", receipt, reader), "withdrawn");
+  const lost = await sign("lost");
+  const evidence = String(reader);
+  await log.stop();
+  await log.start("snapshot");
+
+  // The fork has the same size at first. More of its receipts than fit don't push the withdrawal's out.
+  const anchor = withMemory(log.anchor, reader);
+  for (let number = 0; number < 17; number += 1) {
+    await verify(`late ${number}`, await sign(`late ${number}`), withMemory(log.anchor, author));
+    if (number > 1) continue;
+    const verdict = await verify("app", receipt, anchor, { node: log.url, attestors: [key.vkey] });
+    assert.equal(verdict.outcome, "unchecked");
+    assert.match(verdict.reason, /the log is stale: it has forked.*acceptLoss/);
+  }
+  assert.equal(await outcomeOf(log, "app", receipt, new Memory(String(author))), "unchecked");
+  assert.equal(await outcomeOf(log, "early", early, reader), "withdrawn");
+  assert.equal(await outcomeOf(log, "lost", lost, new Memory()), "invalid");
+  assert.match((await find("unknown", log.url, anchor)).reason, STALE);
+  await assert.rejects(attest("new", key, log.url, anchor), STALE);
+  assert.equal(String(reader), evidence);
+
+  reader.acceptLoss();
+  assert.equal(await outcomeOf(log, "app", receipt, reader), "trusted");
+});
+
+test("a log that has pruned the remembered size proves its growth otherwise", { skip }, async (t) => {
+  const log = await started(t);
+  const memory = new Memory();
+  for (const file of ["a", "b", "c"]) await attest(file, key, log.url, withMemory(log.anchor, memory));
+  await fill(log, 256);
+  const { receipt } = await attest("late", key, log.url, log.anchor);
+  await log.stop();
+  await log.start("log", "--http-minimum-index", "256");
+
+  for (const lie of [() => 404, () => '{"proof":[]}']) {
+    assert.equal(await outcomeOf(log, "late", receipt, memory, await log.proxy(t, /consistency/, lie)), "unchecked");
+  }
+  assert.equal(await outcomeOf(log, "late", receipt, memory), "trusted");
+  assert.equal(JSON.parse(String(memory)).earlier, undefined);
+});
+
+test("a consistency proof holds only for its two roots", () => {
+  const split = (leaves) => 2 ** Math.floor(Math.log2(leaves.length - 1));
+  const rootOf = (leaves) =>
+    leaves.length === 1 ? leaves[0] : node(rootOf(leaves.slice(0, split(leaves))), rootOf(leaves.slice(split(leaves))));
+  // RFC 9162, section 2.1.4.1.
+  const prove = (old, leaves, isWhole) => {
+    if (old === leaves.length) return isWhole ? [] : [rootOf(leaves)];
+    const [left, right] = [leaves.slice(0, split(leaves)), leaves.slice(split(leaves))];
+    if (old <= left.length) return [...prove(old, left, isWhole), rootOf(right)];
+    return [...prove(old - left.length, right, false), rootOf(left)];
+  };
+  const leaves = Array.from({ length: 20 }, (_, number) => new Uint8Array(32).fill(number));
+  const tree = (size) => ({ size: BigInt(size), root: rootOf(leaves.slice(0, size)) });
+  const forked = (size) => ({ size: BigInt(size), root: leaves[19] });
+  for (let size = 2; size <= leaves.length; size += 1) {
+    for (let old = 1; old < size; old += 1) {
+      const proof = prove(old, leaves.slice(0, size), true);
+      assert.ok(isPrefix(tree(old), tree(size), proof));
+      assert.ok(!isPrefix(forked(old), tree(size), proof) && !isPrefix(tree(old), forked(size), proof));
+    }
+  }
+});
+
+test("only a running node brings back a checkpoint from before an accepted loss", { skip }, async (t) => {
+  const log = await started(t);
+  const { receipt } = await attest("app", key, log.url, log.anchor);
+  const memory = new Memory();
+  memory.acceptLoss();
+  await outcomeOf(log, "app", receipt, memory, await log.proxy(t, /api\/v1\/(?!council)/, () => 404));
+  assert.equal(sizeIn(memory), NaN);
+  await outcomeOf(log, "app", receipt, memory);
+  assert.ok(sizeIn(memory) > 0);
+});
 
 test("a rollback revives nothing until the loss is accepted", { skip }, async (t) => {
   const log = await started(t);
@@ -105,9 +201,7 @@ test("a pruned log gets no file revived through a manifest, and takes one whose 
     await saveReceipt(log.path(name), attested);
     if (name === "withdrawn") await withdraw(attested.receipt, "staged", key, log.url, log.anchor);
   }
-  log.write("desk.key", await key.export());
-  const bundle = Array.from({ length: 256 }, (_, number) => `sha256:${String(number).padStart(64, "a")}`);
-  log.run(`attest ${bundle.join(" ")} --key desk.key --node ${log.url}`);
+  await fill(log, 256);
   await log.stop();
   await log.start("log", "--http-minimum-index", "256");
 

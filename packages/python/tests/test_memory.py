@@ -1,4 +1,4 @@
-"""A client never goes back to a shorter log than it has seen, or than its receipts prove."""
+"""A client never goes to a log that doesn't extend the one that it has seen, or that its receipts prove."""
 
 import hashlib
 import json
@@ -10,6 +10,7 @@ import time
 import unittest
 
 import jurat
+from jurat._tiles import is_prefix
 from real_log import Log
 
 COUNCIL = json.loads((pathlib.Path(__file__).parents[2] / "receipts" / "changed-council.json").read_bytes())
@@ -24,6 +25,37 @@ def size_in(memory):
 
 def as_empty(body):
     return 404 if body.startswith(b"{") else re.sub(rb"\n\d+\n", b"\n0\n", body, count=1)
+
+
+def halves(leaves):
+    middle = 1 << (len(leaves) - 1).bit_length() - 1
+    return leaves[:middle], leaves[middle:]
+
+
+def root_of(leaves):
+    return leaves[0] if len(leaves) == 1 else hashlib.sha256(b"\1" + b"".join(map(root_of, halves(leaves)))).digest()
+
+
+def consistency_proof(old, leaves, *, is_whole=True):
+    """RFC 9162, section 2.1.4.1."""
+    if old == len(leaves):
+        return [] if is_whole else [root_of(leaves)]
+    left, right = halves(leaves)
+    if old <= len(left):
+        return [*consistency_proof(old, left, is_whole=is_whole), root_of(right)]
+    return [*consistency_proof(old - len(left), right, is_whole=False), root_of(left)]
+
+
+class Growth(unittest.TestCase):
+    def test_a_consistency_proof_holds_only_for_its_two_roots(self):
+        leaves = [bytes([number]) * 32 for number in range(20)]
+        for size in range(2, 21):
+            for old in range(1, size):
+                proof = consistency_proof(old, leaves[:size])
+                old_root, root = root_of(leaves[:old]), root_of(leaves[:size])
+                self.assertTrue(is_prefix(old, old_root, size, root, proof))
+                self.assertFalse(is_prefix(old, leaves[19], size, root, proof))
+                self.assertFalse(is_prefix(old, old_root, size, leaves[19], proof))
 
 
 class Epochs(unittest.TestCase):
@@ -49,6 +81,79 @@ class Rollbacks(unittest.TestCase):
     def setUp(self):
         self.log = Log(self.addCleanup)
         self.log.start()
+
+    def fill(self, count):
+        self.log.write("desk.key", KEY.export())
+        digests = " ".join(f"sha256:{number:a>64}" for number in range(count))
+        self.log.run(f"attest {digests} --key desk.key --node {self.log.url}")
+
+    def read(self, file, receipt, memory, node=None):
+        anchor = jurat.with_memory(self.log.anchor, memory)
+        return jurat.verify(file, receipt, anchor, node=node or self.log.url, attestors=[KEY.vkey])
+
+    def test_a_log_that_has_lost_a_withdrawal_stays_stale_however_it_grows(self):
+        log = self.log
+
+        def sign(file):
+            return jurat.attest(file, KEY, log.url, log.anchor).receipt
+
+        receipt, early = sign(b"app"), sign(b"early")
+        jurat.withdraw(early, "draft", KEY, log.url, log.anchor)
+        log.stop()
+        shutil.copytree(log.folder / "log", log.folder / "snapshot", ignore=shutil.ignore_patterns("socket"))
+        log.start()
+        author, reader = jurat.Memory(), jurat.Memory()
+        jurat.withdraw(receipt, "back door", KEY, log.url, jurat.with_memory(log.anchor, author))
+        self.assertEqual(self.read(b"app", receipt, reader).outcome, "withdrawn")
+        lost = sign(b"lost")
+        evidence = str(reader)
+        log.stop()
+        log.start("snapshot")
+
+        # The fork has the same size at first. More of its receipts than fit don't push the withdrawal's out.
+        for number in range(17):
+            file = f"late {number}".encode()
+            jurat.verify(file, sign(file), jurat.with_memory(log.anchor, author))
+            if number < 2:
+                verdict = self.read(b"app", receipt, reader)
+                self.assertEqual(verdict.outcome, "unchecked")
+                self.assertRegex(verdict.reason, "the log is stale: it has forked.*accept_loss")
+        self.assertEqual(self.read(b"app", receipt, jurat.Memory(str(author))).outcome, "unchecked")
+        self.assertEqual(self.read(b"early", early, reader).outcome, "withdrawn")
+        self.assertEqual(self.read(b"lost", lost, jurat.Memory()).outcome, "invalid")
+        anchor = jurat.with_memory(log.anchor, reader)
+        self.assertRegex(jurat.find(b"unknown", log.url, anchor).reason, STALE)
+        with self.assertRaisesRegex(jurat.Failure, STALE):
+            jurat.attest(b"new", KEY, log.url, anchor)
+        self.assertEqual(str(reader), evidence)
+
+        reader.accept_loss()
+        self.assertEqual(self.read(b"app", receipt, reader).outcome, "trusted")
+
+    def test_a_log_that_has_pruned_the_remembered_size_proves_its_growth_otherwise(self):
+        log = self.log
+        memory = jurat.Memory()
+        for file in b"a", b"b", b"c":
+            jurat.attest(file, KEY, log.url, jurat.with_memory(log.anchor, memory))
+        self.fill(256)
+        receipt = jurat.attest(b"late", KEY, log.url, log.anchor).receipt
+        log.stop()
+        log.start("log", "--http-minimum-index", "256")
+
+        for lie in (lambda _: 404), (lambda _: b'{"proof":[]}'):
+            self.assertEqual(self.read(b"late", receipt, memory, log.proxy(["consistency"], lie)).outcome, "unchecked")
+        self.assertEqual(self.read(b"late", receipt, memory).outcome, "trusted")
+        self.assertNotIn("earlier", json.loads(str(memory)))
+
+    def test_only_a_running_node_brings_back_a_checkpoint_from_before_an_accepted_loss(self):
+        log = self.log
+        receipt = jurat.attest(b"app", KEY, log.url, log.anchor).receipt
+        memory = jurat.Memory()
+        memory.accept_loss()
+        self.read(b"app", receipt, memory, log.proxy(["/subjects/", "/attestations", "/registry"], lambda _: 404))
+        self.assertIsNone(size_in(memory))
+        self.read(b"app", receipt, memory)
+        self.assertIsNotNone(size_in(memory))
 
     def test_a_rollback_revives_nothing_until_the_loss_is_accepted(self):
         log = self.log
@@ -126,9 +231,7 @@ class Rollbacks(unittest.TestCase):
             attested = jurat.attest(file, KEY, log.url, log.anchor, private=True)
             jurat.save_receipt(file, attested)
         jurat.withdraw(attested.receipt, "staged", KEY, log.url, log.anchor)
-        log.write("desk.key", KEY.export())
-        bundle = " ".join(f"sha256:{number:a>64}" for number in range(256))
-        log.run(f"attest {bundle} --key desk.key --node {log.url}")
+        self.fill(256)
         log.stop()
         log.start("log", "--http-minimum-index", "256")
 

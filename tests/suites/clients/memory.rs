@@ -1,4 +1,4 @@
-//! A client never goes back to a shorter log than it has seen, or than its receipts prove.
+//! A client never goes to a log that doesn't extend the one that it has seen, or that its receipts prove.
 
 use std::{fs, path::PathBuf, thread};
 
@@ -26,6 +26,14 @@ impl Scene {
         let stored: serde_json::Value =
             serde_json::from_slice(&fs::read(self.memory_file(user)).unwrap()).unwrap();
         stored["checkpoint"].as_str().unwrap().lines().nth(1).unwrap().parse().unwrap()
+    }
+
+    /// Logs some entries at a node, without touching anybody's memory.
+    fn fill(&self, place: u16, count: usize) {
+        let size = self.size(place);
+        let digests: Vec<_> = (0..count).map(|number| format!("sha256:{size:032x}{number:032x}")).collect();
+        let line = format!("attest {} --key desk.key --node {}", digests.join(" "), self.url(place));
+        self.run("filler", &line).success();
     }
 
     fn size(&self, place: u16) -> u64 {
@@ -59,6 +67,91 @@ fn a_reader_who_saw_a_withdrawal_trusts_no_older_state_until_the_loss_is_accepte
     scene.run("reader", "use --accept-loss").success();
     scene.assert_outcomes("reader", "retracted --online", &["trusted"]);
     assert_eq!(scene.remembered_size("reader"), scene.size(COPY));
+}
+
+#[test]
+fn a_log_that_has_lost_a_withdrawal_stays_stale_however_it_grows() {
+    let scene = Scene::new();
+    let copy = scene.url(COPY);
+    scene.run("desk", "withdraw retracted --reason staged").success();
+    scene.pin("reader", &[&scene.url(FOUNDER)]);
+    scene.assert_outcomes("reader", "retracted --online", &["withdrawn"]);
+    let evidence = fs::read(scene.memory_file("reader")).unwrap();
+    scene.pin("reader", &[&copy]);
+
+    // The fork has the same size, then a larger one, and then a full tile.
+    for count in [1, 1, 256] {
+        scene.fill(COPY, count);
+        let refused = scene.run("reader", "verify retracted");
+        assert_stale(&refused);
+        assert!(refused.stderr.contains("has forked"), "{refused:?}");
+        scene.assert_outcomes("reader", "early retracted --online", &["withdrawn", "unchecked"]);
+        scene.assert_outcomes("reader", "early retracted --registry copy", &["withdrawn", "unchecked"]);
+        assert_eq!(fs::read(scene.memory_file("reader")).unwrap(), evidence);
+    }
+    let size = scene.size(COPY);
+    assert_stale(&scene.attest("reader", "new"));
+    assert_eq!(scene.size(COPY), size);
+
+    // The author has only the receipt of the withdrawal to go by. More receipts than fit don't push it out.
+    scene.pin("stranger", &[&copy]);
+    scene.pin("desk", &[&copy]);
+    for number in 0..Memory::MAX_CHECKPOINTS {
+        scene.attest("stranger", &format!("late-{number}")).success();
+        scene.assert_outcomes("desk", &format!("late-{number}"), &["trusted"]);
+    }
+    assert_eq!(scene.remembered_size("desk"), scene.size(COPY));
+    assert_stale(&scene.run("desk", "verify retracted"));
+
+    // It doesn't help the node to hide the tile that shows the fork.
+    let hiding = Front::start(scene.http(COPY), Conduct::Lacking(&["/tile/0/000"])).url;
+    assert_stale(&scene.run("reader", &format!("verify late-0 --node {hiding}")));
+
+    for user in ["reader", "desk"] {
+        scene.run(user, "use --accept-loss").success();
+        scene.assert_outcomes(user, "retracted --online", &["trusted"]);
+    }
+}
+
+#[test]
+fn a_log_that_has_pruned_the_remembered_size_proves_its_growth_otherwise() {
+    let scene = Scene::new();
+    scene.fill(FOUNDER, 256);
+    scene.pin("stranger", &[&scene.url(FOUNDER)]);
+    scene.attest("stranger", "late").success();
+
+    let front = |conduct| Front::start(scene.http(FOUNDER), conduct).url;
+    let silent = front(Conduct::Lacking(&["/tile/0/000", "/consistency-proof"]));
+    assert_stale(&scene.run("desk", &format!("verify late --node {silent}")));
+    let pruned = front(Conduct::Lacking(&["/tile/0/000"]));
+    scene.assert_outcomes("desk", &format!("late --node {pruned}"), &["trusted"]);
+    assert!(!fs::read_to_string(scene.memory_file("desk")).unwrap().contains("earlier"));
+}
+
+#[test]
+fn an_old_copy_does_not_bring_an_accepted_loss_back() {
+    let mut scene = Scene::new();
+    scene.run("desk", "withdraw retracted --reason staged").success();
+    scene.running.remove(0).stop();
+    scene.pin("desk", &[&scene.url(COPY)]);
+    scene.run("desk", "use --accept-loss").success();
+
+    scene.assert_outcomes("desk", "retracted --registry lab", &["withdrawn"]);
+    scene.assert_outcomes("desk", "retracted --online", &["trusted"]);
+    assert_eq!(scene.remembered_size("desk"), scene.size(COPY));
+}
+
+#[test]
+fn a_change_of_the_council_does_not_cover_up_a_fork_before_it() {
+    let mut scene = Scene::new();
+    scene.pin("reader", &[&scene.url(COPY)]);
+    scene.run("reader", "withdraw retracted --reason staged").success();
+
+    scene.fill(FOUNDER, 2);
+    scene.grow();
+    scene.attest("desk", "late").success();
+    scene.pin("reader", &[&scene.url(FOUNDER)]);
+    assert_stale(&scene.run("reader", "verify retracted"));
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! The largest checkpoint of each pinned log, in the user's state folder.
+//! The remembered checkpoints of each pinned log, in the user's state folder.
 //!
 //! A command works without these files: one that can't be read or written costs only its memory.
 
@@ -31,7 +31,7 @@ const COUNCIL_FILE: &str = "council.json";
 /// The file with the last accepted loss, which outranks the earlier checkpoints in all others.
 const LOSS_FILE: &str = "loss.json";
 /// Maximum size of a file, in bytes. JSON's escapes lengthen a checkpoint.
-const MAX_BYTES: usize = 2 * MAX_NOTE_BYTES;
+const MAX_BYTES: usize = 2 * MAX_NOTE_BYTES * Memory::MAX_CHECKPOINTS;
 
 /// The memories that a command has read, by their files.
 #[derive(Debug, Default)]

@@ -4,6 +4,7 @@ mod at_hand;
 mod bundles;
 mod cache;
 mod dates;
+mod memory;
 mod node;
 mod prefetch;
 mod pruned;
@@ -40,7 +41,7 @@ use crate::{
     Anchor, Failure, Statement,
     rules::{
         advice::Advice,
-        anchor::{Recency, memory::shorter_log},
+        anchor::Recency,
         answers::{
             Answers, Need,
             partial::{Gaps, Partial},
@@ -89,8 +90,8 @@ pub struct Lookup {
     pub superseded: Option<&'static str>,
     /// The size that the log is known to have, from the checkpoints of all nodes.
     target: u64,
-    /// The size that the client knows from before, if no node has shown as much.
-    pub(crate) remembered: u64,
+    /// The failure of a log that doesn't extend what the client remembers.
+    pub(crate) setback: Option<Failure>,
     /// The answers that the source has refused, withheld or failed to prove.
     gaps: Gaps,
     /// The bundle that was read last, with its index. A failure is kept too, so that it is not repeated for each entry.
@@ -156,7 +157,7 @@ impl Lookup {
             takeover: OnceCell::new(),
             dates: Dates::default(),
             target: 0,
-            remembered: 0,
+            setback: None,
             copies: Arc::default(),
             has_prefetch_failed: Cell::new(false),
             gaps: Gaps::default(),
@@ -180,7 +181,10 @@ impl Lookup {
         };
         let mut has_failed = false;
         if is_trusted(&note, anchor) {
-            has_failed = !prefetch::for_opening(&tiles, &node, &note, needs)?;
+            let remembered = anchor.map_or_default(|anchor| anchor.sizes_to_confirm(&note));
+            let roots = remembered.into_iter().map(|size| Need::Tree(size - 1));
+            let needs: Vec<_> = needs.iter().copied().chain(roots).collect();
+            has_failed = !prefetch::for_opening(&tiles, &node, &note, &needs)?;
         }
         let mut lookup = Self::at(tiles, node, &note, anchor)?;
         lookup.has_prefetch_failed.set(has_failed);
@@ -216,10 +220,10 @@ impl Lookup {
         self
     }
 
-    /// Returns the reason why no answer is complete, if the log is known to have a larger checkpoint.
+    /// Returns the reason why no answer is complete, if the log is known to have entries that this checkpoint lacks.
     pub fn lag(&self) -> Option<Failure> {
-        if let Some(failure) = self.setback() {
-            return Some(failure);
+        if let Some(failure) = &self.setback {
+            return Some(failure.clone());
         }
         (self.size() < self.target).then(|| {
             Failure::Stale(format!(
@@ -228,11 +232,6 @@ impl Lookup {
                 self.target
             ))
         })
-    }
-
-    /// Returns the failure of a log that is shorter than the client remembers.
-    pub(crate) fn setback(&self) -> Option<Failure> {
-        (self.size() < self.remembered).then(|| shorter_log(self.size(), self.remembered))
     }
 
     /// Returns the result of some work, which is partial if another node might give one of its answers in full.
@@ -274,7 +273,7 @@ impl Lookup {
         if let Some(reason) = self.superseded {
             return Some(reason.into());
         }
-        if let Some(failure) = self.setback() {
+        if let Some(failure) = &self.setback {
             return Some(failure.to_string());
         }
         let is_stale = is_stale(self.as_of?, now);

@@ -214,7 +214,7 @@ impl Query {
 
 /// Returns true if there was nothing to warn of.
 pub(crate) fn warn_if_stale(lookup: &Lookup, report: &mut dyn FnMut(Found)) -> bool {
-    let lag = lookup.lag().filter(|_| lookup.setback().is_none());
+    let lag = lookup.lag().filter(|_| lookup.setback.is_none());
     let lag = lag.map(|lag| Warning::Incomplete(lag.to_string()));
     let staleness = lookup.present_staleness().map(Warning::Stale);
     let is_fresh = lag.is_none() && staleness.is_none();

@@ -180,10 +180,8 @@ impl View {
             let mut ours = ranking.histories.iter().filter(|offered| offered.genesis().network() == network);
             conflict = ours.find_map(|offered| anchor.extend(offered.clone()).err());
         }
-        if let (Some(anchor), Some(note), None) = (&anchor, ranking.first.note.get(), &conflict) {
-            anchor.remember(note);
-        }
-        let remembered = anchor.as_ref().map_or(0, Anchor::remembered_size);
+        let polled = ranking.first.note.get().filter(|_| conflict.is_none());
+        let remembered = anchor.as_ref().map_or(0, |anchor| anchor.remembered_size_with(polled));
         let [target, polled_size] = [ranking.size.max(remembered); 2].map(AtomicU64::new);
         Self(Arc::new(ViewState {
             ranking,
@@ -348,13 +346,13 @@ impl View {
         Ok(lookup.with_target(self.target()).with_spares(others.collect()))
     }
 
-    /// Remembers a log that has grown, and marks one that has shrunk. A node that merely lags behind another has not.
+    /// Remembers a log that has grown, and marks one that has shrunk or forked. A node that merely lags behind another has not.
     fn compare_with_memory(&self, mut lookup: Lookup) -> Lookup {
         if let Ok(Some(anchor)) = self.anchor() {
-            anchor.remember(&lookup.log.note);
+            lookup.setback = anchor.compare_with_memory(&lookup).err();
         }
-        if self.0.ranking.size < self.0.remembered {
-            lookup.remembered = self.0.remembered;
+        if self.0.ranking.size.max(lookup.size()) < self.0.remembered {
+            lookup.setback = Some(shorter_log(lookup.size(), self.0.remembered));
         }
         lookup
     }

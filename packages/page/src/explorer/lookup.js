@@ -106,6 +106,7 @@ export class ProvenLookup extends Lookup {
       proof,
       tiles: this.provenTiles,
       records: this.provenRecords,
+      setback: null,
       isPacked: false,
     };
   }

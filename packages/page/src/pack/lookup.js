@@ -42,7 +42,7 @@ export class PackLookup extends Lookup {
   async open(sha256) {
     const proof = this.recording.proofs.get(sha256);
     if (!proof) throw lacking(`the proof about ${sha256}`);
-    return { ...proof, sha256, tiles: this.tiles, records: this.records, isPacked: true };
+    return { ...proof, sha256, tiles: this.tiles, records: this.records, setback: null, isPacked: true };
   }
 
   /** @param {Search} search */

@@ -153,8 +153,8 @@ def ends_before(anchor: Anchor, checkpoint: Checkpoint) -> bool:
 
 def remembers_later_epoch(anchor: Anchor) -> bool:
     """Whether the memory proves a change of the council that the history lacks."""
-    kept = anchor._memory._largest if anchor._memory else None
-    return kept is not None and ends_before(anchor, kept.checkpoint)
+    seen = anchor._memory._seen if anchor._memory else ()
+    return bool(seen) and ends_before(anchor, seen[-1].checkpoint)
 
 
 def sole_operator(anchor: Anchor, checkpoint: Checkpoint) -> str | None:

@@ -190,7 +190,8 @@ class Desk:
 
         def count(lookup: Lookup) -> int | None:
             search = Search(lookup, sha256)
-            return search.proven.entries if search.checkpoint.size >= max(index + 1, lookup.target) else None
+            is_current = not search.setback and search.checkpoint.size >= max(index + 1, lookup.target)
+            return search.proven.entries if is_current else None
 
         return self.nodes.ask(count)
 
@@ -241,6 +242,8 @@ class Desk:
     def _read_past(self, lookup: Lookup, sha256: str, at_hand: Sequence[Claim]) -> Glimpse:
         # One proof settles the usual case, a file's first statement.
         search = self._search(lookup, sha256)
+        if search and search.setback:
+            raise unusable(search.setback)
         if (search.checkpoint.size if search else 0) < lookup.target:
             raise unusable("the node is behind another")
         staleness = staleness_of(search, has_receipts=bool(at_hand)) if search else None

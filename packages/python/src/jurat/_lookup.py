@@ -13,7 +13,7 @@ from ._anchor import Anchor, requiring, rule_for, size_at_last_change, sole_oper
 from ._checkpoint import Checkpoint, parse_checkpoint
 from ._identity import Standing, read_standing
 from ._json import fields_of, items_of, object_in, text_of
-from ._memory import Floor, remember
+from ._memory import Floor, compare_with_memory
 from ._note import parse_note
 from ._poll import MOMENT_SECONDS, PAUSE_SECONDS
 from ._proof import Proven, check_proof
@@ -151,11 +151,18 @@ class Search:
         while not first and lookup.floor and max(self.checkpoint.size, lookup.target) < lookup.floor.size:
             lookup.floor.pause(self.checkpoint.size)
             self._read_head(None)
-        remember(lookup.anchor, self.note)
 
         self.tiles = lookup.tiles(self.checkpoint)
         # Only with a proof is it known that the members vouch for the subject map.
         self.records = lookup.records(self.checkpoint) if self.proof else None
+        # The bad news in a log that has forked still counts, and so does the fork that a receipt proves.
+        self.setback: str | None = (
+            first.setback
+            if first
+            else compare_with_memory(
+                lookup.anchor, self.note, self.proven.as_of, self.tiles, has_proof=bool(self.proof)
+            )
+        )
         lookup.sizes.add(self.checkpoint.size)
 
     @property
@@ -395,6 +402,11 @@ class Listing:
             search.lookup.passes.append(self)
 
     def __iter__(self) -> Iterator[Entry]:
+        yield from self._entries()
+        if self.search.setback:
+            raise unusable(self.search.setback)
+
+    def _entries(self) -> Iterator[Entry]:
         search = self.search
         tiles = search.tiles
         is_of_council = search.checkpoint.batch_time is not None
@@ -421,15 +433,15 @@ class Listing:
         If the search fails, a writer still looks for bad news in the tiles.
         """
         try:
-            yield from self
+            yield from self._entries()
         except Failure:
             if self.search.lookup.is_for_writer and self.search.proof:
                 unlisted = copy.copy(self.search)
                 unlisted.proof = unlisted.chain = None
-                yield from Listing(unlisted)
+                yield from Listing(unlisted)._entries()
             raise
         if self.is_cut_short:
-            yield from Listing(self.search, signer)
+            yield from Listing(self.search, signer)._entries()
 
     def of(self, entry: Entry) -> Iterator[Entry]:
         """Makes the pass without a request, for a reader who has the digest's only entry."""
@@ -443,8 +455,8 @@ class Listing:
 
     @property
     def lacks_indexes(self) -> bool:
-        """Whether the source is known to have left an index out of its list, or to lack entries that another has."""
-        if self.search.checkpoint.size < self.search.lookup.target:
+        """Whether the source is known to have left an index out of its list, or to lack entries that the log had."""
+        if self.search.setback or self.search.checkpoint.size < self.search.lookup.target:
             return True
         return self.is_cut_short or self.search.chain not in (None, chain_of(self.indexes))
 

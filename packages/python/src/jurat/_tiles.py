@@ -1,11 +1,13 @@
 """A log's tree, read from its tiles (C2SP tlog-tiles) and checked against a checkpoint."""
 
+import contextlib
 import hashlib
 
 from ._checkpoint import Checkpoint
+from ._json import items_of, text_of
 from ._receipt import is_included
 from ._source import Source, unusable
-from ._text import sha256
+from ._text import Failure, sha256
 
 WIDTH = 256
 CUT_SHORT = "the data is cut short"
@@ -36,6 +38,20 @@ def _root_of(hashes: bytes) -> bytes:
     return hashes
 
 
+def is_prefix(old_size: int, old_root: bytes, size: int, root: bytes, proof: list[bytes]) -> bool:
+    """Whether a consistency proof shows that a tree begins with a smaller, non-empty one: RFC 9162, section 2.1.4.2."""
+    # It proves the inclusion of the old tree's last whole subtree, whose left siblings make up the rest of that tree.
+    span = old_size & -old_size
+    hashes = [old_root, *proof] if span == old_size else proof
+    index, last = old_size // span - 1, (size - 1) // span
+    if not hashes or not is_included(hashes[0], index, last + 1, root, hashes[1:]):
+        return False
+
+    levels = [level for level in range(index.bit_length()) if (index >> level) % 2 or index >> level < last >> level]
+    left = [sibling for level, sibling in zip(levels, hashes[1:], strict=False) if (index >> level) % 2]
+    return is_included(hashes[0], index, index + 1, old_root, left)
+
+
 class Tiles:
     def __init__(self, source: Source, checkpoint: Checkpoint) -> None:
         self._source = source
@@ -55,6 +71,20 @@ class Tiles:
                 raise unusable(MISMATCH)
             self._roots[size] = self._subtree(0, size)
         return self._roots[size]
+
+    def begins_with(self, earlier: Checkpoint) -> bool:
+        """Whether the tree extends an earlier one. Fails if the source proves neither that nor the opposite."""
+        try:
+            return earlier.size == 0 or self.root_at(earlier.size) == earlier.root
+        except Failure:
+            # A node that has pruned the tiles of an earlier size still gives a consistency proof.
+            with contextlib.suppress(Failure, ValueError):
+                answer = self._source.json(f"consistency-proof?old_size={earlier.size}&size={self._size}")
+                proof = [bytes.fromhex(text_of(each)) for each in items_of(answer.get("proof"))]
+                is_well_formed = all(len(each) == 32 for each in proof)
+                if is_well_formed and is_prefix(earlier.size, earlier.root, self._size, self._root, proof):
+                    return True
+            raise
 
     def prove(self, index: int, entry: bytes) -> list[bytes]:
         """The inclusion proof of an entry."""

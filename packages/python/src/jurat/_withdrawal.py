@@ -173,7 +173,8 @@ def _find_withdrawal(
     if not are_roles_known:
         raise unusable("the log doesn't say whose key signed a withdrawal")
     if not listing.is_complete:
-        raise unusable("the list of withdrawals is incomplete" if listing.is_broken else ONLY_A_COPY)
+        gap = "the list of withdrawals is incomplete" if listing.is_broken else ONLY_A_COPY
+        raise unusable(search.setback or gap)
     return replace(claim, verdict=replace(claim.verdict, withdrawal=replace(known, ignored=ignored)))
 
 
