@@ -36,7 +36,8 @@ import {
 /** @import { Answer } from "./table.js" */
 
 const STAFF = ["desk", "leaver", "laptop", "phone", "tablet", "rotated"];
-const NAMES = [...STAFF, "admin", "freelancer", "successor", "stranger", "loner", "hermit", "camera", "drone"];
+const NEWCOMERS = ["freelancer", "successor", "recruit"];
+const NAMES = [...STAFF, ...NEWCOMERS, "admin", "stranger", "loner", "hermit", "camera", "drone"];
 const NAMED = { name: "photo.jpg", names: true, vouchAgain: true };
 const FINDING = { finding: "fabricated" };
 /** A receipt proves its time only to the second. */
@@ -247,18 +248,26 @@ async function manifests(log) {
   await log.say("empty", "desk", { name: "notes.txt" });
 }
 
-/** @param {Newsroom} log */
+/** Returns the index at which a key is enrolled whose earlier finding is erased. @param {Newsroom} log */
 async function erasures(log) {
-  for (const file of ["erased-correction", "erased-stranger"]) await log.say(file, "desk");
+  for (const file of ["erased-correction", "erased-stranger", "erased-colleague", "erased-outsiders"]) {
+    await log.say(file, "desk");
+  }
   const indexes = [
     await log.say("erased", "desk"),
     await log.say("erased-correction.finding", "desk", FINDING),
     await log.say("erased-stranger.finding", "stranger", FINDING),
     await log.say("erased-earlier.finding", "desk", FINDING),
+    await log.say("erased-earlier.colleague", "freelancer", FINDING),
+    await log.say("erased-colleague.finding", "freelancer", FINDING),
+    await log.say("erased-outsiders.admin", "admin", FINDING),
+    await log.say("erased-outsiders.recruit", "recruit", FINDING),
   ];
+  const recruit = log.administer("add-attestors recruit.pub --key recruit.key");
   await log.say("erased-earlier", "desk");
   await log.copy("erased-correction");
   await log.erase(indexes);
+  return recruit;
 }
 
 /** Derives dishonest nodes from the honest one's answers. @param {Record<string, Answer>} honest */
@@ -291,6 +300,7 @@ function lies(honest) {
   const old = recorded.sources["before-report"].answers[recordRoute(keys.laptop.vkey)];
   const { entry } = JSON.parse(old).last;
   deny("denies-admin", "admin", { role: "attestor" }, () => 404);
+  deny("denies-colleague", "freelancer", { federation: null, role: null }, () => 404);
   deny("denies-theft", "laptop", inUse, () => 404);
   deny("denies-in-words", "laptop", inUse, (proof) => proof);
   deny("old-proof", "laptop", inUse, () => old);
@@ -344,12 +354,12 @@ async function newsroom(log) {
   const freelancer = await enrolment(log);
   await selfRevocations(log);
   await manifests(log);
-  await erasures(log);
+  const recruit = await erasures(log);
 
   const federation = await fetchFederation("fed:paper", log.url);
   for (const standing of federation.keys) {
     const name = NAMES.find((name) => keyRoute(keys[name].vkey).endsWith(standing.key));
-    standing.enrolled_index = { successor, freelancer }[name] ?? staff;
+    standing.enrolled_index = { successor, freelancer, recruit }[name] ?? staff;
     standing.retired_index = { ...retired, leaver }[name] ?? null;
   }
   recorded.federations["fed:paper"] = federation;

@@ -348,7 +348,7 @@ export class Model {
         undecided.some(wouldMatter) ||
         undecided.some(wouldSwapAuthor),
       "voided-finding": hasPins && doubtful.length > 0,
-      erased: hasPins && [...erased, ...gaps].some((one) => this.isByTrustedKey(one, pins) && isLastWord(one)),
+      erased: hasPins && [...erased, ...gaps].some((one) => (isTrusted(one) || isByColleague(one)) && isLastWord(one)),
       "key-unproven": isOffline && question.federations.length > 0,
     };
     const doubt = Object.keys(doubts).find((name) => doubts[name]);

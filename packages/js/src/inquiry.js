@@ -17,7 +17,7 @@ import { digestsOfPhoto } from "./photo.js";
 import { prefill } from "./prefill.js";
 import { UNPROVEN } from "./proof.js";
 import { readReceipt } from "./receipt.js";
-import { signerIn } from "./redaction.js";
+import { signerOf } from "./redaction.js";
 import { linksOf, photosAmong, sizesOf, withLooseFindings } from "./sizes.js";
 import { withdrawalSubject } from "./statement.js";
 import { Batches } from "./theft.js";
@@ -220,7 +220,7 @@ class Inquiry {
     await this.consultFrom(lookup, consulted);
   }
 
-  /** Adds the findings and captions of the trusted signers' colleagues. @param {Lookup} lookup */
+  /** Adds the findings and captions of the trusted signers' colleagues, and finds their erased entries. @param {Lookup} lookup */
   async readColleagues(lookup) {
     const { head, deferred } = this;
     const known = this.known();
@@ -232,15 +232,26 @@ class Inquiry {
       ...fetched.map(({ claim }) => claim.signed.attestation.attestor.key),
       ...deferred.map(({ key }) => key),
     ];
+    const gaps = this.erasedUnread().filter(({ index, fingerprint }) => !this.pins.trusts(fingerprint ?? "", index));
     try {
       for (const key of keys) if (!(await this.colleagues.identify(head, key))) this.doubts.push("key-unproven");
       for (const { search, index, listing } of deferred.filter((one) => this.isByColleague(one.key, one.index))) {
         await this.add(lookup, search, await entryAt(search, index), listing);
       }
+      // One entry of each signer is enough to learn its key.
+      for (const gap of new Map(gaps.map((one) => [one.fingerprint, one])).values()) {
+        if (!(await this.colleagues.identify(head, await signerOf(gap, head.tiles)))) this.doubts.push("key-unproven");
+      }
     } catch (error) {
       reportOf(error);
       this.doubts.push("incomplete");
     }
+  }
+
+  /** Returns the erased entries of which no receipt is at hand. */
+  erasedUnread() {
+    const atHand = new Set(this.evidence.claims.map(({ signed }) => signed?.index));
+    return this.erased.filter(({ index }) => !atHand.has(index));
   }
 
   /** @param {Uint8Array} key @param {number} index */
@@ -344,7 +355,7 @@ class Inquiry {
       for (const gap of redacted.filter(({ decision }) => decision !== null)) {
         this.erased.push(gap);
         if (!this.pins.asksAbout(gap.fingerprint ?? "")) continue;
-        await this.identify(search, signerIn(await search.tiles.entry(BigInt(gap.index))));
+        await this.identify(search, await signerOf(gap, search.tiles));
       }
       if (!entries.isCompleteWith(atHand.map(({ index }) => index))) this.doubts.push("incomplete");
       return {
@@ -523,10 +534,9 @@ class Inquiry {
     const lacksAnchor = !holds && flawed.some(({ verdict }) => verdict.failed === "policy");
     if (flawed.length > 0) this.doubts.push("no-evidence");
 
-    const erased = this.erased
-      .filter(({ index, fingerprint: signer }) => this.pins.trusts(signer ?? "", index))
-      .map(({ index }) => index)
-      .filter((index) => !atHand.some(({ signed }) => signed?.index === index));
+    const erased = this.erasedUnread()
+      .filter(({ index, fingerprint: by }) => this.pins.trusts(by ?? "", index) || this.colleagues.has(by, index))
+      .map(({ index }) => index);
     const wantsType = typeof this.options.type === "string";
     const deciding = decidingAmong(known, wantsType);
     const facts = { statements, isRefuted: Boolean(refuting), erased, doubts: this.doubts, wantsType };

@@ -24,7 +24,7 @@
  * @typedef {object} Facts
  * @property {T[]} statements The oldest first.
  * @property {boolean} [isRefuted] Whether the file has changed, or a receipt is forged or from another history.
- * @property {number[]} [erased] Indexes of their erased statements.
+ * @property {number[]} [erased] Indexes of their erased statements, and of their colleagues'.
  * @property {Doubt[]} [doubts] Gaps in the evidence, and in the log's answer.
  * @property {boolean} [wantsType] Whether the reader asks for a type, so that each statement of that type vouches.
  * @property {{ found: number, needed: number }} [authors] The numbers of those who vouch, and who must if that is above 1.
@@ -43,7 +43,7 @@ const DOUBTS = {
   "no-evidence": "the file has no evidence, or some that can't be checked",
   incomplete: "a statement or a withdrawal may be missing",
   "voided-finding": "a trusted key's finding is void, but a thief may have brought that about",
-  erased: "a trusted key's last statement was erased",
+  erased: "a trusted key's or a colleague's last statement was erased",
   stale:
     "the log's answer is over an hour old, dated over a day ahead or not dated by its present members, or this " +
     "device's clock is wrong",

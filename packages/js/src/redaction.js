@@ -1,7 +1,7 @@
 // Stand-ins for erased and withheld entries. An erasure is proven by its decision; a withholding is the source's word.
 
 import { concat, fromUtf8, hash, hex, parseHexHash } from "./bytes.js";
-import { fingerprint } from "./identity.js";
+import { fingerprint, fingerprintOf } from "./identity.js";
 import { quoted } from "./options.js";
 import { Reader } from "./reader.js";
 import { unusable } from "./source.js";
@@ -87,3 +87,14 @@ export function readStandIn(item) {
 
 /** Returns the signer's key in a stand-in, unchecked. @param {Uint8Array} standIn */
 export const signerIn = (standIn) => standIn.subarray(78, 110);
+
+/**
+ * Returns the key that signed an erased entry. Its bundle may be fetched again, so the proven fingerprint checks it.
+ * @param {Pick<api.Redacted, "index" | "fingerprint">} erased
+ * @param {Tiles} tiles
+ */
+export async function signerOf({ index, fingerprint: proven }, tiles) {
+  const key = signerIn(await tiles.entry(BigInt(index)));
+  if (fingerprintOf(key) !== proven) throw unusable(`the node has changed the stand-in for entry ${index}`);
+  return key;
+}

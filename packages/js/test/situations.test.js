@@ -3,7 +3,9 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { answerTo, recorded, serve, situations } from "../../situations/table.js";
+import { fingerprintOf } from "../src/identity.js";
 import { digest, find, judge, readAnchor, trusted, verify, verifyFolder } from "../src/index.js";
+import { signerOf } from "../src/redaction.js";
 
 const council = readAnchor(recorded.files["council.json"]);
 const server = await serve();
@@ -156,6 +158,7 @@ test("no answer that a source drops or alters clears a file, or makes true evide
     "signed after a theft",
     "a thief withdraws",
     "last word",
+    "a colleague's finding is erased",
   ]) {
     const [call] = callsFor(named(words), liar.url);
     tampered = {};
@@ -170,4 +173,11 @@ test("no answer that a source drops or alters clears a file, or makes true evide
       }
     }
   }
+});
+
+test("a bundle that is fetched again can't give an erased entry another signer", async () => {
+  const erased = { index: 0, fingerprint: fingerprintOf(new Uint8Array(32).fill(1)) };
+  const filledWith = (byte) => ({ entry: async () => new Uint8Array(200).fill(byte) });
+  assert.deepEqual(await signerOf(erased, filledWith(1)), new Uint8Array(32).fill(1));
+  await assert.rejects(signerOf(erased, filledWith(2)), /changed the stand-in/);
 });

@@ -10,10 +10,14 @@ import json
 import pathlib
 import tempfile
 import threading
+import types
 import unittest
 import urllib.parse
 
 import jurat
+from jurat._identity import fingerprint_of
+from jurat._redaction import Redacted, signer_of
+from jurat._text import Failure
 
 TABLE = pathlib.Path(__file__).parents[2] / "situations"
 SITUATIONS = json.loads((TABLE / "situations.json").read_bytes())
@@ -147,7 +151,14 @@ class Situations(unittest.TestCase):
         self.assertNotIn(hashlib.sha256(RECORDED["files"]["memo"].encode()).hexdigest(), "".join(self.server.routes))
 
     def test_no_dropped_or_altered_answer_clears_a_file_or_makes_it_invalid(self):
-        for words in ("later calls", "withdrawn by an admin", "signed after a theft", "a thief withdraws", "last word"):
+        for words in (
+            "later calls",
+            "withdrawn by an admin",
+            "signed after a theft",
+            "a thief withdraws",
+            "last word",
+            "a colleague's finding is erased",
+        ):
             call = next(self.calls_for(named(words)))
             self.server.routes.clear()
             self.server.tampered = {}
@@ -159,3 +170,9 @@ class Situations(unittest.TestCase):
                     self.assertNotIn(ruling.outcome, ("trusted", "unknown-signer", "invalid"), (words, route))
                     if ruling.doubt == "key-unproven":
                         self.assertIn(b"standing".hex(), route, words)
+
+    def test_a_bundle_that_is_fetched_again_gives_an_erased_entry_no_other_signer(self):
+        erased = Redacted(index=0, reason="erased", decision=1, fingerprint=fingerprint_of(b"a" * 32))
+        self.assertEqual(signer_of(erased, types.SimpleNamespace(entry=lambda _: b"a" * 200)), b"a" * 32)
+        with self.assertRaisesRegex(Failure, "changed the stand-in"):
+            signer_of(erased, types.SimpleNamespace(entry=lambda _: b"b" * 200))

@@ -482,3 +482,55 @@ fn a_finding_or_an_erasure_in_a_manifest_reaches_the_files_of_a_pack() {
     assert_eq!(outcome_of_photo("after.zip"), json!(["unchecked", "erased"]));
     assert_says(&solo.run("pack album --node {node} -o album.zip"), 3, "can't check every file");
 }
+
+#[test]
+fn a_pack_shows_whether_an_erased_finding_was_a_colleagues() {
+    let solo = Solo::start();
+    let submit = |line: &str| solo.run(&format!("{line} --node {{node}} --json")).success().json();
+    let administer = |line: &str| submit(&format!("{line} --as fed:node-1 --key council/node-1"));
+    for name in ["day", "night", "eve", "board"] {
+        keygen(&solo, name);
+    }
+    administer("federation add-attestors day.pub night.pub --key day.key --key night.key");
+    administer("federation configure --min-teams 1");
+    administer("federation add-team board --member board.pub --key board.key");
+    for (file, key) in [("debunked", "night"), ("heckled", "eve")] {
+        solo.files(file);
+        submit(&format!("attest {file} --key day.key"));
+        let index =
+            &submit(&format!("attest {file} --finding staged --key {key}.key -o {key}.finding"))["index"];
+        administer(&format!(
+            "proposal create --erase {index} --description order --team board --key board.key"
+        ));
+        until_true("the erasure", || {
+            solo.run(&format!("log entry {index} --node {{node}}")).stdout.contains("erased")
+        });
+    }
+    solo.run("pack debunked heckled --node {node} -o all.zip");
+    let outcome = |source: &str, file: &str| {
+        let lines = solo.verify(&format!("{source} --attestor day.pub")).json_lines();
+        let line = lines.iter().find(|line| line["file"].as_str().unwrap().ends_with(file)).unwrap();
+        json!([line["outcome"], line["doubt"]])
+    };
+    for source in ["all.zip --pack", "debunked heckled --node {node}"] {
+        assert_eq!(outcome(source, "debunked"), json!(["unchecked", "erased"]), "{source}");
+        assert_eq!(outcome(source, "heckled"), json!(["trusted", null]), "{source}");
+    }
+
+    // No record can be left out to clear the file, nor can all of them, as in an old pack.
+    let bag = unzip(&solo, "all.zip");
+    let info = String::from_utf8(bag["bag-info.txt"].clone()).unwrap();
+    let records: Vec<_> = info.lines().filter(|line| line.starts_with("Jurat-Record:")).collect();
+    assert!(records.len() > 2, "{info}");
+    for start in records.into_iter().chain(["Jurat-"]) {
+        verdict_after(&solo, &bag, |bag| {
+            for name in ["bag-info.txt", "data/SUMMARY.txt"] {
+                let text = String::from_utf8(bag[name].clone()).unwrap();
+                let kept: String =
+                    text.split_inclusive('\n').filter(|line| !line.starts_with(start)).collect();
+                bag.insert(name.into(), kept.into());
+            }
+        });
+        assert_eq!(outcome("forged.zip --pack", "debunked")[0], "unchecked", "{start}");
+    }
+}

@@ -131,8 +131,13 @@ impl Keys {
 
     /// Returns the federation in which a statement's key was enrolled when it was logged, with its role there.
     pub(crate) fn holder_of(&self, statement: &Statement) -> Option<(FederationId, KeyRole)> {
-        let Membership { holder, term } = self.membership(&statement.attestor().key().into())?;
-        holder.filter(|_| term.covers(statement.index))
+        self.holder_at(&statement.attestor().key().into(), statement.index)
+    }
+
+    /// Returns the federation in which a key was enrolled at an index, with its role there.
+    pub(crate) fn holder_at(&self, key: &KeyBytes, index: u64) -> Option<(FederationId, KeyRole)> {
+        let Membership { holder, term } = self.membership(key)?;
+        holder.filter(|_| term.covers(index))
     }
 
     /// Returns the registry's record of a key, proven if possible. A published log answers no such query.

@@ -56,7 +56,7 @@ pub enum Doubt {
     /// A finding of theirs no longer stands, which may be a thief's doing, or the statement that links it to the file
     /// was withdrawn or may be a thief's.
     VoidedFinding,
-    /// Their last word about the file was erased.
+    /// Their last word about the file, or a colleague's, was erased.
     Erased,
     /// The source's answer is undated, over an hour old, or dated over a day ahead.
     Stale,
@@ -130,8 +130,10 @@ pub(crate) struct Facts {
     pub(crate) is_searched: bool,
     /// True if it was not, because the folder has more files than a node is asked about.
     pub(crate) has_too_many_parts: bool,
-    /// Index of their last statement that was erased, and of which no receipt is at hand.
+    /// Index of the last statement by them or a colleague that was erased, and of which no receipt is at hand.
     pub(crate) erased: Option<u64>,
+    /// True if anybody else's was erased. It is not among the `strangers`, who can be read.
+    pub(crate) has_erased_stranger: bool,
     pub(crate) strangers: usize,
     pub(crate) not_asked: Vec<Question>,
     /// The reason why a statement by a key that the reader named is not theirs.
@@ -274,7 +276,10 @@ impl Facts {
             .erased
             .filter(|erased| self.deciding_with(StatementStatus::Stands).all(|it| it.index < *erased));
         let erased = erased.map(|index| {
-            (Doubt::Erased, format!("entry {index}, the last word of a key that you trust, was erased"))
+            (
+                Doubt::Erased,
+                format!("entry {index}, the last word of a key that you trust or of a colleague, was erased"),
+            )
         });
 
         let theirs = voided.into_iter().chain(loose).chain(erased).filter(|_| self.has_pins);

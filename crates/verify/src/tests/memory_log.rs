@@ -12,7 +12,7 @@ use jurat_log::{
     Attestation, BatchStamp, Checkpoint, Cosignature, Entry, InclusionProof, LeafIndex, Note,
     OpaqueOperation, Origin, Receipt, Redaction, SearchTerm, StandingEntry, SubjectEntries, SubjectMap,
     Tombstone, Tree, TreeSize, UnixMillis, UnixSeconds, leaf_hash,
-    redaction::Cause,
+    redaction::{Cause, Erasure},
     subject::{SubjectNode, SubjectNodes, SubjectNodesMut},
 };
 use jurat_pbft::{Epoch, Sequence};
@@ -30,6 +30,8 @@ pub(super) struct MemoryLog {
     pub(super) subjects: BTreeMap<Digest, Vec<LeafIndex>>,
     tree: Tree,
     pub(super) entries: Vec<Vec<u8>>,
+    /// The stand-ins for erased entries, by index.
+    erased: BTreeMap<usize, Redaction>,
     /// The checkpoint of each batch, with its size.
     notes: Vec<(u64, Note)>,
     files: Files,
@@ -96,6 +98,7 @@ impl MemoryLog {
             subjects: BTreeMap::new(),
             tree: Tree::new(),
             entries: Vec::new(),
+            erased: BTreeMap::new(),
             notes: Vec::new(),
             files: Files::default(),
         }
@@ -145,6 +148,15 @@ impl MemoryLog {
         let time = Entry::OrderedTime(jurat_log::OrderedTime { sequence, time: UnixMillis(now) });
         let records = self.recorder.after_operation(&self.registry, checked.operation(), occasion, &|_| None);
         Some([vec![time.encode(), entry.encode()], records].concat())
+    }
+
+    /// Logs the decision to erase an entry. No proposal precedes it, so a replay would refuse it.
+    pub(super) fn erase(&mut self, place: usize) {
+        let [index, at] = [place, self.entries.len()].map(|it| LeafIndex::new(it as u64).unwrap());
+        let tombstone = Tombstone::of(index, &self.entries[place]).unwrap();
+        let decision = Erasure { proposal: Digest::of(b"proposal"), tombstone };
+        self.certify(vec![decision.encode()]);
+        self.erased.insert(place, decision.logged_at(at));
     }
 
     /// Logs a batch, whatever it has.
@@ -237,6 +249,9 @@ impl MemoryLog {
     /// Returns a source that serves the log. It may hide one entry, and lie about its signer and about an erasure.
     pub(super) fn serve(&self, hidden: Option<usize>) -> Files {
         let mut items = self.entries.clone();
+        for (place, stand_in) in &self.erased {
+            items[*place] = stand_in.encode();
+        }
         if let Some(place) = hidden {
             let index = LeafIndex::new(place as u64).unwrap();
             let mut tombstone = Tombstone::of(index, &items[place]).unwrap();

@@ -1,7 +1,7 @@
 """The bad news that reaches a reader who trusts one key of a federation, and not the others.
 
 A colleague is another attestor of the federation in which a trusted key was enrolled when it made a statement about the
-file. A colleague's findings and corrections count against that statement, and vouch for nothing.
+file. A colleague's findings, corrections and erased entries count against that statement, and vouch for nothing.
 """
 
 from collections.abc import Iterable

@@ -19,7 +19,7 @@ from ._outcome import QUESTIONS, Doubt, Facts, Question, decide, deciding_among
 from ._photo import digests_of_photo
 from ._prefill import prefill
 from ._receipt import read_receipt
-from ._redaction import Redacted, signer_in
+from ._redaction import Redacted, signer_of
 from ._sizes import Link, links_of, photos_among, sizes_of, with_loose_findings
 from ._statement import Attestation, withdrawal_subject
 from ._text import Failure
@@ -134,13 +134,14 @@ class Inquiry:
         ]
 
     def _read_colleagues(self) -> None:
-        """Adds the findings and captions of the trusted signers' colleagues."""
+        """Adds the findings and captions of the trusted signers' colleagues, and finds their erased entries."""
         known = self._known()
         self._colleagues = Colleagues(known)
         fetched = (each.claim for each in known if not each.is_theirs and each.may_object)
         keys = [claim.attestation.attestor.key for claim in fetched] + [each.key for each in self._deferred]
         if not self._head or not self._colleagues.federations:
             return
+        gaps = (gap for gap in self._erased_unread() if not self._pins.trusts(gap.fingerprint, gap.index))
         try:
             for key in keys:
                 if not self._colleagues.identify(self._head, key):
@@ -148,8 +149,17 @@ class Inquiry:
             for search, index, key, name, about in list(self._deferred):
                 if self._colleagues.has(fingerprint_of(key), index):
                     self._add(search, search.entry_at(index), name, about)
+            # One entry of each signer is enough to learn its key.
+            for gap in {each.fingerprint: each for each in gaps}.values():
+                if not self._colleagues.identify(self._head, signer_of(gap, self._head.tiles)):
+                    self._doubts.add("key-unproven")
         except Failure:
             self._doubts.add("incomplete")
+
+    def _erased_unread(self) -> list[Redacted]:
+        """The erased entries of which no receipt is at hand."""
+        at_hand = {claim.index for claim in self._held}
+        return [gap for gap in self._erased if gap.index not in at_hand]
 
     def _genuine(self) -> list[Genuine]:
         return [claim for claim in self.at_hand + self._logged if isinstance(claim, Genuine)]
@@ -231,7 +241,7 @@ class Inquiry:
                 self._add(search, entry, name, about)
             for gap in listing.redacted:
                 if gap.decision is not None and self._pins.asks_about(gap.fingerprint):
-                    self._identify(search, signer_in(search.tiles.entry(gap.index)))
+                    self._identify(search, signer_of(gap, search.tiles))
             # An answer from before a receipt would hide what was logged in between.
             for claim in self._held:
                 check_history(search, claim.checkpoint)
@@ -373,8 +383,11 @@ class Inquiry:
         if flawed:
             self._doubts.add("no-evidence")
 
-        erased = {gap.index for gap in self._erased if self._pins.trusts(gap.fingerprint, gap.index)}
-        erased -= {claim.index for claim in self._held}
+        erased = {
+            gap.index
+            for gap in self._erased_unread()
+            if self._pins.trusts(gap.fingerprint, gap.index) or self._colleagues.has(gap.fingerprint, gap.index)
+        }
         wants_type = self._type is not None
         deciding = deciding_among(known, wants_type)
         pivotal = pivotal_among(deciding)

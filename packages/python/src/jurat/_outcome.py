@@ -15,7 +15,7 @@ DOUBTS: dict[Doubt, str] = {
     "no-evidence": "the file has no evidence, or some that can't be checked",
     "incomplete": "a statement or a withdrawal may be missing",
     "voided-finding": "a trusted key's finding is void, but a thief may have brought that about",
-    "erased": "a trusted key's last statement was erased",
+    "erased": "a trusted key's or a colleague's last statement was erased",
     "stale": "the log's answer is over an hour old, dated over a day ahead or not dated by its present members, "
     "or this device's clock is wrong",
     "key-unproven": "the standing of the signer's key is not proven",

@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from ._identity import fingerprint
+from ._identity import fingerprint, fingerprint_of
 from ._reader import Reader
 from ._source import unusable
 from ._text import from_utf8, quoted, sha256
@@ -78,3 +78,11 @@ def _read_tombstone(reader: Reader, index: int) -> tuple[bytes, list[bytes]]:
 def signer_in(stand_in: bytes) -> bytes:
     """The signer's key in a stand-in, unchecked."""
     return stand_in[78:110]
+
+
+def signer_of(erased: Redacted, tiles: Tiles) -> bytes:
+    """The key that signed an erased entry. Its bundle may be fetched again, so the proven fingerprint checks it."""
+    key = signer_in(tiles.entry(erased.index))
+    if fingerprint_of(key) != erased.fingerprint:
+        raise unusable(f"the node has changed the stand-in for entry {erased.index}")
+    return key

@@ -219,14 +219,16 @@ impl Inquiry<'_> {
     }
 
     fn add_missing(&mut self, redaction: &Redaction) {
-        let index = redaction.tombstone.index.value();
+        let (index, signer) = (redaction.tombstone.index.value(), KeyBytes(redaction.tombstone.signer));
         if self.read.contains(&index) {
             return;
         }
         if redaction.decision().is_none() {
             self.doubt(Doubt::Incomplete, withheld_warning(redaction));
-        } else if self.case.criteria.trusts(&KeyBytes(redaction.tombstone.signer), index, self.keys) {
+        } else if self.case.criteria.trusts(&signer, index, self.keys) || self.was_colleague(&signer, index) {
             self.facts.erased = self.facts.erased.max(Some(index));
+        } else {
+            self.facts.has_erased_stranger = true;
         }
     }
 

@@ -1,11 +1,11 @@
 //! The bad news that reaches a reader who trusts one key of a federation, and not the others.
 //!
 //! A *colleague* is another attestor of the federation in which a trusted key was enrolled when it made a statement about
-//! the file. A colleague's findings and corrections count against that statement, and vouch for nothing.
+//! the file. A colleague's findings, corrections and erased entries count against that statement, and vouch for nothing.
 
 use std::collections::BTreeSet;
 
-use jurat_trust::{FederationId, KeyRole};
+use jurat_trust::{FederationId, KeyBytes, KeyRole};
 
 use super::Inquiry;
 use crate::rules::{
@@ -21,7 +21,8 @@ pub(super) fn federations_in(
     criteria: &Criteria,
     keys: Option<&Keys>,
 ) -> BTreeSet<FederationId> {
-    let Some(keys) = keys.filter(|_| facts.has_pins && facts.strangers > 0) else { return BTreeSet::new() };
+    let has_strangers = facts.strangers > 0 || facts.has_erased_stranger;
+    let Some(keys) = keys.filter(|_| facts.has_pins && has_strangers) else { return BTreeSet::new() };
     // A thief or a node can get a statement withdrawn or undecided, which must not shed a finding.
     let vouching = facts
         .theirs
@@ -40,7 +41,14 @@ impl Inquiry<'_> {
 
     /// Returns true for a finding or a caption by a key that was a colleague when it was logged.
     pub(super) fn is_objection(&self, statement: &Statement) -> bool {
-        self.may_be_objection(statement) && self.keys.and_then(|keys| keys.holder_of(statement)).is_some()
+        self.needs_colleagues(statement)
+            && self.was_colleague(&statement.attestor().key().into(), statement.index)
+    }
+
+    /// Returns true if a key was a colleague when the entry at an index was logged.
+    pub(super) fn was_colleague(&self, key: &KeyBytes, index: u64) -> bool {
+        let holder = || self.keys?.holder_at(key, index);
+        !self.federations.is_empty() && holder().is_some_and(|holder| self.is_colleague(&holder))
     }
 
     /// Returns true if it matters whether a colleague signed a statement.
