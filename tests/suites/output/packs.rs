@@ -401,9 +401,14 @@ fn a_pack_keeps_the_first_dates_and_the_words() {
         json!([{ "path": "photos.jurat.json", "index": 0, "no_later_than": time, "files": ["1"] }])
     );
 
-    // A file's later receipt of its own doesn't displace the folder's date.
+    // A file's later receipt of its own doesn't hide the folder's date, but its manifest has to be named.
     solo.attest("photos/1").success();
-    pack(&solo, "photos/1", "one.zip");
+    assert_says(
+        &solo.run("pack photos/1 --node {node} -o late.zip"),
+        0,
+        "photos.jurat.json proves an earlier date",
+    );
+    pack(&solo, "photos/1 photos.jurat.json", "one.zip");
     assert!(solo.verify("one.zip --pack").success().json_lines().iter().any(|line| line["index"] == 0));
     solo.remove("photos/1.jurat");
 
