@@ -26,8 +26,8 @@ import { Reader, VERIFIERS } from "./readers.js";
 import { PICTURES, SIZES, Stage } from "./stage.js";
 import { Week } from "./week.js";
 
-/** These few stories reach all that is wanted, and 92 erases a colleague's entry. After a change of draw.js, it may take other seeds. */
-const DEFAULT_SEEDS = [3, 4, 7, 12, 25, 26, 41, 92, 95, 153];
+/** These few stories reach all that is wanted, and 320 erases a colleague's entry. After a change of draw.js, it may take other seeds. */
+const DEFAULT_SEEDS = [3, 4, 7, 12, 25, 26, 41, 95, 153, 320];
 const DEFAULT_THEFTS = [26, 8, 58, 96, 224];
 /** Thefts at a log that changes its keys: a solo log for an odd seed, and a council for an even one. */
 const DEFAULT_CHANGES = [26, 49, 743];

@@ -125,7 +125,7 @@ class Inquiry {
     this.unfetched = new Map();
     /**
      * Those of them that a colleague may have signed. Strangers can log too much to keep the entries themselves.
-     * @type {{ search: Search, index: number, key: Uint8Array, listing?: Genuine | "part" }[]}
+     * @type {{ search: Search, index: number, key: Uint8Array, listing?: Genuine | "part", held?: Entry }[]}
      */
     this.deferred = [];
     this.colleagues = new Colleagues([]);
@@ -235,8 +235,8 @@ class Inquiry {
     const gaps = this.erasedUnread().filter(({ index, fingerprint }) => !this.pins.trusts(fingerprint ?? "", index));
     try {
       for (const key of keys) if (!(await this.colleagues.identify(head, key))) this.doubts.push("key-unproven");
-      for (const { search, index, listing } of deferred.filter((one) => this.isByColleague(one.key, one.index))) {
-        await this.add(lookup, search, await entryAt(search, index), listing);
+      for (const { search, index, listing, held } of deferred.filter((one) => this.isByColleague(one.key, one.index))) {
+        await this.add(lookup, search, held ?? (await entryAt(search, index)), listing);
       }
       // One entry of each signer is enough to learn its key.
       for (const gap of new Map(gaps.map((one) => [one.fingerprint, one])).values()) {
@@ -404,7 +404,9 @@ class Inquiry {
     }
     this.unfetched.set(id, index);
     const hasCaption = plain && fieldsOf(parseJson(predicate ?? "{}")).caption;
-    if (isFirst && (finding || hasCaption || endorsed)) this.deferred.push({ search, index, key, listing });
+    // An entry from the reader's receipt is kept, since the log may have erased it.
+    const held = entry.receipt ? entry : undefined;
+    if (isFirst && (finding || hasCaption || endorsed)) this.deferred.push({ search, index, key, listing, held });
   }
 
   /** @param {Loose} loose */

@@ -40,6 +40,8 @@ class _Deferred(NamedTuple):
     key: bytes
     file_name: str | None
     about: About
+    held: Entry | None
+    """An entry from the reader's receipt is kept, since the log may have erased it."""
 
 
 @dataclass(frozen=True)
@@ -146,9 +148,9 @@ class Inquiry:
             for key in keys:
                 if not self._colleagues.identify(self._head, key):
                     self._doubts.add("key-unproven")
-            for search, index, key, name, about in list(self._deferred):
+            for search, index, key, name, about, held in list(self._deferred):
                 if self._colleagues.has(fingerprint_of(key), index):
-                    self._add(search, search.entry_at(index), name, about)
+                    self._add(search, held or search.entry_at(index), name, about)
             # One entry of each signer is enough to learn its key.
             for gap in {each.fingerprint: each for each in gaps}.values():
                 if not self._colleagues.identify(self._head, signer_of(gap, self._head.tiles)):
@@ -279,7 +281,7 @@ class Inquiry:
             if not known or _is_earlier(claim, known):
                 self._logged.append(_with_manifest(claim, endorsed) if endorsed else claim)
         elif is_first and (is_finding or endorsed or (is_plain and _has_caption(entry.attestation))):
-            self._deferred.append(_Deferred(search, entry.index, key, name, about))
+            self._deferred.append(_Deferred(search, entry.index, key, name, about, entry if entry.receipt else None))
 
     def _describe(self, claim: Genuine, index: int) -> Known:
         verdict = claim.verdict
