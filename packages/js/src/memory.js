@@ -33,6 +33,9 @@ function parseSigned(text) {
 /** @param {Signed} signed */
 const timeOf = (signed) => Number(signed.checkpoint.batch?.time ?? 0);
 
+/** @param {Signed} signed */
+const epochOf = (signed) => signed.checkpoint.batch?.epoch ?? 0n;
+
 export class Memory {
   /** @param {string} [saved] */
   constructor(saved = "{}") {
@@ -63,7 +66,10 @@ export class Memory {
 
 /** @param {Signed[]} seen @param {Signed} signed */
 function including(seen, signed) {
-  const all = [...seen, signed].sort((one, other) => Number(one.checkpoint.size - other.checkpoint.size));
+  // A later epoch outranks any size.
+  const all = [...seen, signed].sort(
+    (one, other) => Number(epochOf(one) - epochOf(other)) || Number(one.checkpoint.size - other.checkpoint.size),
+  );
   // The first are the last that a node has shown and the client's own next receipt. The last cover the most entries.
   if (all.length > MAX_CHECKPOINTS) all.splice(MAX_CHECKPOINTS / 2, 1);
   return all;
@@ -118,7 +124,7 @@ export async function compareWithMemory(anchor, { note, proof, proven }, tiles) 
   if (!memory || (memory.seen.length === 1 && memory.seen[0].note.whole === note)) return null;
   const shown = parseSigned(note);
   // Such a log is stale in any case.
-  if (anchor.remembersLaterEpoch() || !isPresent(anchor, shown)) return null;
+  if (anchor.remembersLaterEpoch()) return null;
 
   const { origin, size } = shown.checkpoint;
   const covered = memory.seen.filter(({ checkpoint }) => checkpoint.size <= size && checkpoint.origin === origin);
@@ -135,6 +141,8 @@ export async function compareWithMemory(anchor, { note, proof, proven }, tiles) 
     }
   }
 
+  // The comparison comes first, or a node could evade it by hiding a change of the council.
+  if (!isPresent(anchor, shown)) return null;
   // An idle log's last batch is older than the accepted loss too, but only an old copy has lost entries.
   const isLive = proof !== null && !(proven.as_of && isStale(proven.as_of, Date.now()));
   const isDatedSince = Date.parse(proven.as_of ?? "") > (memory.lossAccepted ?? 0);

@@ -32,6 +32,8 @@ pub(super) enum Conduct {
     Swapping(Http),
     /// It shows the checkpoint of this other node when it is first asked for one.
     Lagging(Http),
+    /// It shows the council's history of this other node.
+    Forgetting(Http),
     /// It has this other node answer all but submissions.
     Lending(Http),
     /// It has nothing at the paths that contain one of these texts, but passes submissions on.
@@ -120,6 +122,7 @@ fn serve(
             return write!(client, "HTTP/1.1 404 -\r\nConnection: close\r\n\r\n");
         }
         (Conduct::Lagging(other), _) if path.starts_with("/checkpoint") && is_first => other,
+        (Conduct::Forgetting(other), _) if path.starts_with("/api/v1/council") => other,
         (Conduct::Lending(other), _) if body.is_empty() => other,
         (Conduct::Diverting(other), true) => other,
         (Conduct::Swapping(other), _) if !matches!(path, "/api/v1/council" | "/checkpoint?certified") => {

@@ -150,6 +150,9 @@ fn a_change_of_the_council_does_not_cover_up_a_fork_before_it() {
     scene.fill(FOUNDER, 2);
     scene.grow();
     scene.attest("desk", "late").success();
+    let hiding = Front::start(scene.http(FOUNDER), Conduct::Forgetting(scene.http(COPY))).url;
+    assert_stale(&scene.run("reader", &format!("verify retracted --node {hiding}")));
+
     scene.pin("reader", &[&scene.url(FOUNDER)]);
     assert_stale(&scene.run("reader", "verify retracted"));
 }

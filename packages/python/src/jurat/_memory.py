@@ -88,7 +88,8 @@ def with_memory(anchor: Content | Anchor, memory: Memory) -> Anchor:
 
 
 def _including(seen: Iterable[Signed], signed: Signed) -> tuple[Signed, ...]:
-    ordered = sorted((*seen, signed), key=lambda each: each.checkpoint.size)
+    # A later epoch outranks any size.
+    ordered = sorted((*seen, signed), key=lambda each: (each.checkpoint.epoch or 0, each.checkpoint.size))
     # The first are the last that a node has shown and the client's own next receipt. The last cover the most entries.
     if len(ordered) > MAX_CHECKPOINTS:
         del ordered[MAX_CHECKPOINTS // 2]
@@ -122,7 +123,7 @@ def compare_with_memory(anchor: Anchor, note: str, as_of: str | None, tiles: Til
         return None
     shown = Signed.parse(note)
     # Such a log is stale in any case.
-    if remembers_later_epoch(anchor) or not _is_present(anchor, shown):
+    if remembers_later_epoch(anchor):
         return None
 
     origin, size = shown.checkpoint.origin, shown.checkpoint.size
@@ -137,6 +138,9 @@ def compare_with_memory(anchor: Anchor, note: str, as_of: str | None, tiles: Til
                 remember_receipt(anchor, shown)
                 return _stale_message(f"it can't prove that it extends {known} ({failure})")
 
+    # The comparison comes first, or a node could evade it by hiding a change of the council.
+    if not _is_present(anchor, shown):
+        return None
     # An idle log's last batch is older than the accepted loss too, but only an old copy has lost entries.
     is_live = has_proof and not (as_of and is_stale(as_of, None))
     if _may_be_lost(anchor, shown) and not is_live and _millis(as_of) <= (memory._loss_accepted or 0):

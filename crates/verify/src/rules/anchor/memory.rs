@@ -251,7 +251,7 @@ impl Anchor {
         let Some(memory) = &self.memory else { return Ok(()) };
         let Some(shown) = Signed::of(log.note()) else { return Ok(()) };
         // Such a log is stale in any case.
-        if self.remembers_later_epoch() || !self.is_present(&shown) {
+        if self.remembers_later_epoch() {
             return Ok(());
         }
 
@@ -269,6 +269,10 @@ impl Anchor {
             }
         }
 
+        // The comparison comes first, or a node could evade it by hiding a change of the council.
+        if !self.is_present(&shown) {
+            return Ok(());
+        }
         // An idle log's last batch is older than the accepted loss too, but only an old copy has lost entries.
         let accepted = memory.state().loss_accepted;
         if self.may_be_lost(&shown) && log.as_of().map(|time| time.0) <= accepted && !log.is_live() {
