@@ -37,9 +37,13 @@ fn in_millis(millis: u64) -> String {
     rfc3339(u64::try_from(now).unwrap() + millis)
 }
 
-/// Returns the exit code of an audit against a list of these files, and the files that it names.
+/// Returns the exit code of an audit against a list of these files, and the files that it names. `FILE=NAME` lists a
+/// file under another name.
 fn audit(log: &Solo, whose: &str, expected: &[&str]) -> (i32, Vec<String>) {
-    let line = |name: &&str| format!("{}  {name}\n", Digest::of(name.as_bytes()));
+    let line = |item: &&str| {
+        let (file, name) = item.split_once('=').unwrap_or((item, item));
+        format!("{}  {name}\n", Digest::of(file.as_bytes()))
+    };
     log.write("SHA256SUMS", expected.iter().map(line).collect::<String>());
     let run = log.run(&format!("find {whose} --expect SHA256SUMS {LOG} --json"));
     (run.code.unwrap(), names(&run.json_lines()))
@@ -161,18 +165,24 @@ fn an_audit_notices_a_yanked_file_that_is_vouched_for_again() {
         "federation add-attestors ci.pub FOUNDER --key ci.key
          attest app other --names --key ci.key",
     );
-    let mut list = vec!["app", "other"];
+    // A list that grows with `>>` repeats its lines.
+    let mut list = ["app", "other", "app"].map(String::from).to_vec();
+    let audit = |whose: &str, list: &[String]| {
+        audit(&log, whose, &list.iter().map(String::as_str).collect::<Vec<_>>())
+    };
     for withdrawer in ["ci.key", "council/node-1"] {
         play(&log, &format!("withdraw app.jurat --reason yanked --key {withdrawer}"));
-        assert_eq!(audit(&log, "ci.pub", &list), (0, vec![]), "{withdrawer}");
+        assert_eq!(audit("ci.pub", &list), (0, vec![]), "{withdrawer}");
 
         fs::remove_file(log.path().join("app.jurat")).unwrap();
-        play(&log, "attest app --names --vouch-again --key ci.key");
+        let again = ask(&log, "attest app --names --vouch-again --key ci.key --json");
+        let index = again.success().json_lines()[0]["index"].as_u64().unwrap();
+        list.push(format!("app=entry {}", index + 1));
         for whose in ["ci.pub", "fed:node-1"] {
-            assert_eq!(audit(&log, whose, &list), (1, vec!["app".into()]), "{withdrawer} {whose}");
+            assert_eq!(audit(whose, &list), (1, vec!["app".into()]), "{withdrawer} {whose}");
         }
-        list.push("app");
-        assert_eq!(audit(&log, "ci.pub", &list), (0, vec![]), "{withdrawer}");
+        *list.last_mut().unwrap() = format!("app=entry {index}");
+        assert_eq!(audit("ci.pub", &list), (0, vec![]), "{withdrawer}");
     }
 }
 

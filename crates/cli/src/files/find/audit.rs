@@ -43,7 +43,8 @@ pub(super) fn run(
             "statements that stand for {watched}, and that {list} lacks: {count}"
         ))),
         _ if !is_proven => Err(Failure::Incomplete(format!(
-            "can't tell what {watched} has signed lately: the log is not proven to be up to date; try another node"
+            "can't tell what {watched} has signed lately: the log is not proven to be up to date, or to show each \
+             withdrawal; try another node"
         ))),
         (Some(list), _) => {
             output.say(&format!("nothing stands for {watched} besides the files in {list}"));

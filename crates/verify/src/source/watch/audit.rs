@@ -49,7 +49,8 @@ impl Audit {
     /// digest. If there is none and the [extent is proven](Extent::is_proven), nothing else stands in this name.
     ///
     /// Once a file was signed under a listed name, each further name of it has to be listed too, and `-` stands for none.
-    /// After a withdrawal about a file, a new statement about it needs the file's line once more.
+    /// After a withdrawal about a file, a new statement about it needs a line whose name is `entry` and its index, as in
+    /// `entry 12`.
     #[must_use]
     pub fn expecting(self, files: impl IntoIterator<Item = (PathBuf, Digest)>) -> Self {
         Self { expected: Some(Expected::new(files)), ..self }
@@ -71,16 +72,17 @@ impl Audit {
 
         let mut expected = self.expected.clone();
         let (statements, withheld) = self.scan(&mut lookup, expected.as_mut())?;
-        let (mut listings, is_proven) = describe(&statements, expected.as_ref(), &lookup)?;
+        let mut audited = describe(&statements, expected.as_ref(), &lookup)?;
         // Only the registry tells whether a withdrawal by another key is an admin's.
         if let Some(history) = anchor.history()
             && withheld.is_empty()
-            && !is_proven
+            && !audited.is_proven
         {
             let replayed = view.open_files(|node| Lookup::replay(node, &anchor, history))?;
-            (listings, _) = describe(&statements, expected.as_ref(), &replayed)?;
+            audited = describe(&statements, expected.as_ref(), &replayed)?;
         }
 
+        let Audited { mut listings, knows_all_returns, .. } = audited;
         if self.expected.is_some() {
             listings.retain(|listing| !listing.has_proven_status() || listing.is_withdrawn() == Some(false));
         }
@@ -88,7 +90,7 @@ impl Audit {
             listings.len().min(self.limit),
             listings.len() > self.limit,
             !withheld.is_empty(),
-            true,
+            knows_all_returns,
         );
         listings.into_iter().take(self.limit).map(Found::from).for_each(&mut report);
         withheld.into_iter().map(Found::Missing).for_each(report);
@@ -126,26 +128,30 @@ impl Audit {
     }
 }
 
-/// Looks up the statements, and those that bring a listed file back, the newest first. The flag is true if the log itself shows
-/// all withdrawals on which that rests.
+struct Audited {
+    /// The newest comes first.
+    listings: Vec<Listing>,
+    /// True if the log itself shows all withdrawals on which the listings rest.
+    is_proven: bool,
+    /// False if a listed file's statement may have been withdrawn before its next one.
+    knows_all_returns: bool,
+}
+
+/// Looks up the statements, and those that bring a listed file back.
 fn describe(
     statements: &Statements,
     expected: Option<&Expected>,
     lookup: &Lookup,
-) -> Result<(Vec<Listing>, bool), Failure> {
-    let mut is_proven = true;
+) -> Result<Audited, Failure> {
+    let (mut is_proven, mut knows_all_returns) = (true, true);
     let withdrawn_at = |index, id: &Digest| {
         if matches!(&lookup.claims, EntrySource::All(seen) if seen.about(id).is_empty()) {
             return Ok(None);
         }
         let found = lookup.withdrawal(&lookup.attestation(index)?);
-        is_proven &= found.status != WithdrawalStatus::Unknown && !found.is_hearsay;
-        Ok(match found.status {
-            WithdrawalStatus::NotWithdrawn => None,
-            WithdrawalStatus::Withdrawn => found.index.max(Some(index)),
-            // It may have been withdrawn at once.
-            WithdrawalStatus::Unknown => Some(index),
-        })
+        knows_all_returns &= found.status != WithdrawalStatus::Unknown;
+        is_proven &= knows_all_returns && !found.is_hearsay;
+        Ok((found.status == WithdrawalStatus::Withdrawn).then(|| found.index.unwrap_or(index).max(index)))
     };
     let revivals = expected.map(|list| list.revivals(withdrawn_at)).transpose()?;
 
@@ -157,5 +163,5 @@ fn describe(
         listings.extend([listing(index, &lookup.attestation(index)?)]);
     }
     is_proven &= listings.values().all(Listing::has_proven_status);
-    Ok((listings.into_values().rev().collect(), is_proven))
+    Ok(Audited { listings: listings.into_values().rev().collect(), is_proven, knows_all_returns })
 }

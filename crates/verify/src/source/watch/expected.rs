@@ -15,6 +15,8 @@ use crate::{
 
 /// The name of a line for content that has none, as `sha256sum` prints it for standard input.
 const NO_NAME: &str = "-";
+/// With an index, the name of a line that accepts a withdrawn file's return. A repeated line would come about by accident.
+const RETURN_PREFIX: &str = "entry ";
 
 /// The lines of a list, and what a pass over the log has seen of them.
 #[derive(Debug, Clone, Default)]
@@ -25,6 +27,8 @@ pub(super) struct Expected {
 #[derive(Debug, Clone, Default)]
 struct ExpectedFile {
     names: Vec<PathBuf>,
+    /// The indexes of the statements that were meant to follow a withdrawal.
+    returns: BTreeSet<u64>,
     /// True once a statement has bound one of the names. Until then, they may be mere labels.
     are_signed: bool,
     /// The first index of each statement about the file, by the subject of its withdrawals. Anyone can log a statement again.
@@ -35,7 +39,11 @@ impl Expected {
     pub(super) fn new(lines: impl IntoIterator<Item = (PathBuf, Digest)>) -> Self {
         let mut expected = Self::default();
         for (name, digest) in lines {
-            expected.files.entry(digest).or_default().names.push(name);
+            let file = expected.files.entry(digest).or_default();
+            match name.to_str().and_then(|name| name.strip_prefix(RETURN_PREFIX)?.parse().ok()) {
+                Some(index) => _ = file.returns.insert(index),
+                None => file.names.push(name),
+            }
         }
         expected
     }
@@ -63,8 +71,8 @@ impl Expected {
         has_all
     }
 
-    /// Returns the statements that follow a withdrawal about their file, unless the list repeats the file's line for each
-    /// such return. A thief could otherwise vouch for a yanked release.
+    /// Returns the statements that follow a withdrawal about their file, until one whose index the list names. A thief
+    /// could otherwise vouch for a yanked release.
     ///
     /// `withdrawn_at` gets a statement's index and the subject of its withdrawals.
     pub(super) fn revivals(
@@ -72,17 +80,16 @@ impl Expected {
         mut withdrawn_at: impl FnMut(u64, &Digest) -> Result<Option<u64>, Failure>,
     ) -> Result<BTreeSet<u64>, Failure> {
         let mut revivals = BTreeSet::new();
-        for file in self.files.values().filter(|file| file.statements.len() > 1) {
+        for file in self.files.values() {
             let statements: BTreeMap<_, _> = file.statements.iter().map(|(id, index)| (*index, id)).collect();
-            let mut returns = BTreeSet::new();
+            let after = |index: u64| statements.range(index + 1..).next().map(|(index, _)| *index);
+            let (mut returns, mut is_revived) = (BTreeSet::new(), false);
             for (index, id) in &statements {
-                let next = withdrawn_at(*index, id)?
-                    .and_then(|withdrawal| statements.range(withdrawal + 1..).next());
-                returns.extend(next.map(|(index, _)| *index));
-            }
-            let repeated_lines = file.names.len() - BTreeSet::from_iter(&file.names).len();
-            if let Some(first) = returns.iter().nth(repeated_lines) {
-                revivals.extend(statements.range(first..).map(|(index, _)| *index));
+                is_revived = (is_revived || returns.contains(index)) && !file.returns.contains(index);
+                revivals.extend(is_revived.then_some(*index));
+                if after(*index).is_some() {
+                    returns.extend(withdrawn_at(*index, id)?.and_then(after));
+                }
             }
         }
         Ok(revivals)
