@@ -238,6 +238,11 @@ fn a_file_with_its_own_receipt_discloses_no_other_name_of_its_folder() {
         |files, zip| pack(&solo, files, zip).into_iter().any(|(name, _)| name.ends_with("case.jurat.json"));
     assert!(!has_manifest("case/report", "alone.zip"));
     assert!(has_manifest("case/report case.jurat.json", "dated.zip"));
+
+    // A stranger's receipt is no evidence for a reader who trusts the folder's signer.
+    solo.run("keygen --name eve.example -o eve.key").success();
+    solo.run("attest case/informant --key eve.key --node {node}").success();
+    assert!(has_manifest("case/informant", "stranger.zip"));
 }
 
 #[test]

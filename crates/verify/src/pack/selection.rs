@@ -228,7 +228,7 @@ impl PackSelection {
         }
 
         // Any other manifest tells of other names, so it is packed only if the file has no evidence without it, if it
-        // is a finding, or if it is public, lists no folder, and proves its signer's earliest date.
+        // is a finding, or if it is public and proves its signer's earliest date.
         let is_packed = |path: &Path| {
             target.named.manifests.contains(path)
                 || located(path).is_some_and(|path| self.chosen.contains(&path))
@@ -263,7 +263,13 @@ impl PackSelection {
                 && let Some(manifest) = manifest
                 && !self.sources.contains_key(&paths::spell(&place_of(manifest, name)))
             {
-                if manifest.folder {
+                let signer = &assessment.report.fingerprint;
+                let has_other_evidence = holding.iter().zip(&unpacked).any(|(other, manifest)| {
+                    other.report.fingerprint == *signer
+                        && manifest
+                            .is_none_or(|it| self.sources.contains_key(&paths::spell(&place_of(it, name))))
+                });
+                if manifest.folder && has_other_evidence {
                     // A date is no reason to disclose the names of other files.
                     let shown = names::shown(&manifest.path);
                     self.notices.insert(format!(
