@@ -1,5 +1,7 @@
 //! Commands that are run for each message or post.
 
+use jurat_mail_node::marked_name;
+
 use crate::{
     Failure,
     mail::common::{received::Received, text::short_id},
@@ -27,9 +29,11 @@ pub(crate) fn handle(
     content: &Received,
     output: Output,
 ) -> Result<bool, Failure> {
+    // A node of 0.1.6 doesn't mark the name itself.
+    let from = marked_name(head.from, head.stolen_key_of);
     let variables = [
         ("JURAT_ID", head.id),
-        ("JURAT_FROM", head.from),
+        ("JURAT_FROM", &from),
         ("JURAT_STOLEN_KEY_OF", head.stolen_key_of.unwrap_or_default()),
         ("JURAT_TIME", head.time),
         ("JURAT_GATE", head.gate),

@@ -7,7 +7,9 @@ use std::{
 
 use clap::Args;
 use jurat_crypto::{Digest, Phrase};
-use jurat_mail_node::{HeldFile, LetterJson, OwnerAnswer, OwnerRequest, ReaderAnswer, ReaderRequest};
+use jurat_mail_node::{
+    HeldFile, LetterJson, OwnerAnswer, OwnerRequest, ReaderAnswer, ReaderRequest, marked_name,
+};
 use serde::Serialize;
 
 use crate::{
@@ -197,7 +199,7 @@ fn describe(letter: &LetterJson, content: &Received, saved: Option<&Path>) -> St
         line += &format!("  (arrived {arrived})");
     }
     line += &source_name(letter).map_or_else(|| "  ".into(), |name| format!("  {name}  anybody, "));
-    line += &letter.from;
+    line += &marked_name(&letter.from, letter.stolen_key_of.as_deref());
     if let Some(id) = &letter.reply_to {
         line += &format!("  (answers {})", short_id(id));
     }

@@ -9,6 +9,7 @@ use clap::Args;
 use jurat_mail::FileState;
 use jurat_mail_node::{
     GateJson, GateRequest, HeldNote, NoteJson, PlacedNoteJson, ReaderAnswer, ReaderRequest, Selection,
+    marked_name,
 };
 use serde::Serialize;
 
@@ -233,9 +234,9 @@ impl GateReader<'_> {
         let HeldNote { file, missing, .. } = held;
         let note = &NoteJson { stolen_key_of: held.stolen_key_of.clone(), ..held.note.clone() };
         let stolen_key_of = note.stolen_key_of.as_deref();
-        let author = &note.from;
+        let author = marked_name(&note.from, stolen_key_of);
         if note.kind != "post" {
-            self.print(note, 0, &format!("({})", done(author, note)));
+            self.print(note, 0, &format!("({})", done(&author, note)));
             return Ok(true);
         }
         if *missing > 0 {
