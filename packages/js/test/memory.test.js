@@ -5,6 +5,7 @@ import { cpSync, readFileSync, renameSync } from "node:fs";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { attest, digest, find, generateKey, Memory, updateAnchor, verify, withdraw, withMemory } from "../src/index.js";
+import { compareWithMemory } from "../src/memory.js";
 import { attestFile, saveReceipt } from "../src/node.js";
 import { isPrefix, node } from "../src/tree.js";
 import { Log, skip } from "./log.js";
@@ -246,4 +247,19 @@ test("only the present council's checkpoints are kept", async () => {
   // A shorter history can't judge the checkpoint, and so leaves it alone.
   for (const [file, receipt] of Object.entries(receipts)) await verify(file, receipt, early);
   assert.equal(sizeIn(memory), Math.max(...verdicts.map(({ log_size }) => log_size)));
+});
+
+test("a fork is noticed even if its node hides a change of the council", async () => {
+  const { history, receipts } = JSON.parse(
+    readFileSync(new URL("../../receipts/changed-council.json", import.meta.url)),
+  );
+  const notes = Object.values(receipts).map((receipt) => receipt.slice(receipt.indexOf("\n\n") + 2));
+  notes.sort((one, other) => one.split("\n")[1] - other.split("\n")[1]);
+  const memory = new Memory(JSON.stringify({ checkpoint: notes[0] }));
+  const early = withMemory(JSON.stringify({ ...history, epochs: [] }), memory);
+  const head = { note: notes.at(-1), proof: null, proven: { as_of: null } };
+
+  assert.match(await compareWithMemory(early, head, { beginsWith: () => false }), /it has forked/);
+  assert.equal(await compareWithMemory(early, head, { beginsWith: () => true }), null);
+  assert.equal(JSON.parse(String(memory)).checkpoint, notes[0]);
 });

@@ -7,9 +7,11 @@ import pathlib
 import re
 import shutil
 import time
+import types
 import unittest
 
 import jurat
+from jurat._memory import compare_with_memory
 from jurat._tiles import is_prefix
 from real_log import Log
 
@@ -74,6 +76,20 @@ class Epochs(unittest.TestCase):
         for file, receipt in receipts:
             jurat.verify(file, receipt, early)
         self.assertEqual(size_in(memory), max(sizes))
+
+    def test_a_fork_is_noticed_even_if_its_node_hides_a_change_of_the_council(self):
+        notes = [receipt.split("\n\n", 1)[1] for receipt in COUNCIL["receipts"].values()]
+        notes.sort(key=lambda note: int(note.split("\n")[1]))
+        memory = jurat.Memory(json.dumps({"checkpoint": notes[0]}))
+        early = jurat.with_memory(json.dumps({**COUNCIL["history"], "epochs": []}).encode(), memory)
+
+        def compare(*, extends):
+            tiles = types.SimpleNamespace(begins_with=lambda _: extends)
+            return compare_with_memory(early, notes[-1], None, tiles, has_proof=False)
+
+        self.assertIn("it has forked", compare(extends=False))
+        self.assertIsNone(compare(extends=True))
+        self.assertEqual(json.loads(str(memory))["checkpoint"], notes[0])
 
 
 @unittest.skipUnless({"JURAT_BIN", "JURAT_NO_SKIPPING"} & os.environ.keys(), "JURAT_BIN names no program")
