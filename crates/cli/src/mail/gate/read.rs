@@ -253,7 +253,7 @@ impl GateReader<'_> {
         let name = note.file.as_deref();
         let saved = content.save(arguments.save.as_deref(), note.id.as_ref().unwrap_or(&gate.id), name)?;
 
-        let said = said(author, note, &content, saved.as_deref());
+        let said = said(&author, note, &content, saved.as_deref());
         if !content.is_here() {
             output.complain(&self.line(note, &said));
         } else if let Some(command) = &arguments.exec {
