@@ -4,9 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use crate::json::{run::Printed, tables::shape_in};
+use crate::json::{
+    run::Printed,
+    tables::{HEADING, shape_in},
+};
 
-const HEADING: &str = "\n## ";
 const BLOCK: &str = "```json\n";
 /// Maximum length of a value that stays on one line, in bytes.
 const LINE_BYTES: usize = 100;

@@ -3,9 +3,11 @@
 
 #![expect(clippy::unwrap_used, reason = "tests fail by panicking")]
 
+mod definitions;
 mod examples;
+mod openapi;
+mod output_schema;
 mod run;
-mod schemas;
 mod shape;
 mod source;
 #[path = "../../../member/tests/support/mod.rs"]
@@ -18,7 +20,12 @@ const PAGE: &str = "docs/json.md";
 
 #[test]
 fn schemas_are_those_of_the_types() {
-    keep_current("crates/server/src/http/openapi.json", schemas::renew);
+    keep_current("crates/server/src/http/openapi.json", openapi::renew);
+    keep_current("docs/json.schema.json", |_| {
+        output_schema::of_page(
+            &std::fs::read_to_string(source::in_repository(PAGE)).unwrap().replace('\r', ""),
+        )
+    });
 }
 
 #[test]

@@ -20,7 +20,7 @@ pub(crate) enum Shape {
     List(Box<Shape>),
     Tuple(Vec<Shape>),
     Map(Box<Shape>),
-    Object { comment: String, fields: Vec<Field> },
+    Object { name: String, comment: String, fields: Vec<Field> },
     OneOf { comment: String, variants: Vec<(String, Shape)> },
 }
 
@@ -95,8 +95,10 @@ impl Shape {
             }
         }
 
-        let comment = if let Some(Self::Object { comment, .. }) = argument { comment } else { &item.comment };
-        Self::Object { comment: comment.clone(), fields }
+        match argument.cloned() {
+            Some(Self::Object { name, comment, .. }) => Self::Object { name, comment, fields },
+            _ => Self::Object { name: item.name().into(), comment: item.comment.clone(), fields },
+        }
     }
 
     fn flattened(&self, member: &Item) -> Vec<Field> {
@@ -124,7 +126,7 @@ impl Shape {
             Self::Word(variants.map(|variant| renamed(item, variant)).collect())
         } else {
             let field = |variant| Field::new(renamed(item, variant), variant, content(variant)).optional();
-            Self::Object { comment, fields: variants.map(field).collect() }
+            Self::Object { name: item.name().into(), comment, fields: variants.map(field).collect() }
         }
     }
 

@@ -10,8 +10,8 @@ use std::{
 };
 
 /// The crates whose types appear in JSON for other programs.
-const CRATES: [&str; 9] =
-    ["api", "bulletin", "cli", "gossip", "http", "mail-node", "server", "trust", "verify"];
+const CRATES: [&str; 10] =
+    ["api", "attest", "bulletin", "cli", "gossip", "http", "mail-node", "server", "trust", "verify"];
 
 static MODULES: LazyLock<Vec<Module>> = LazyLock::new(|| {
     let mut modules = Vec::new();

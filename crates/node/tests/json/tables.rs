@@ -2,7 +2,15 @@
 
 use crate::json::shape::{Field, Shape};
 
+pub(crate) const HEADING: &str = "\n## ";
 const MARKER: &str = "<!-- fields of ";
+/// Minimum number of fields that are worth a link. Fewer are repeated, unless they are a whole nested object.
+const MIN_LINKED_FIELDS: usize = 3;
+
+/// Returns the anchor of a heading, as GitHub and mdBook make it.
+pub(crate) fn anchor_of(heading: &str) -> String {
+    heading.replace(['`', ','], "").replace(' ', "-").to_lowercase()
+}
 
 /// Returns the type that the first table in a text describes. A command may print it `without` some fields.
 pub(crate) fn shape_in(text: &str) -> Option<Shape> {
@@ -31,53 +39,89 @@ fn remove(shape: &mut Shape, path: &str) {
 }
 
 pub(crate) fn renew(old: &str) -> String {
-    let mut page = String::new();
+    let mut page = Page::default();
     let mut lines = old.split_inclusive('\n').peekable();
     while let Some(line) = lines.next() {
-        page += line;
+        page.text += line;
+        if let Some(heading) = line.strip_prefix(HEADING.trim_start()) {
+            page.heading = heading.trim_end();
+        }
         if let Some(shape) = shape_in(line) {
             while lines.next_if(|line| line.starts_with('|')).is_some() {}
-            page += "| field | type | meaning |\n|---|---|---|\n";
-            let mut table = Table::default();
-            table.add("", shape.fields());
-            page += &table.rows;
+            page.text += "| field | type | meaning |\n|---|---|---|\n";
+            page.add("", shape.fields());
         }
     }
-    page
+    page.text
 }
 
-/// The rows of one table. Tables repeat each other, so that each is complete.
+/// The page so far. It describes each type once, and links to that place afterwards.
 #[derive(Default)]
-struct Table<'a> {
-    rows: String,
-    /// The objects whose fields have rows, each with the name of the field that holds it.
-    objects: Vec<(String, &'a [Field])>,
+struct Page<'a> {
+    text: String,
+    heading: &'a str,
+    described: Vec<Described<'a>>,
 }
 
-impl<'a> Table<'a> {
+/// The fields of an object that have rows of their own.
+struct Described<'a> {
+    heading: &'a str,
+    /// The start of their names, such as `members[].`.
+    prefix: String,
+    fields: Vec<Field>,
+}
+
+impl Page<'_> {
     /// Adds a row for each field, and for the fields inside it.
-    fn add(&mut self, prefix: &str, fields: &'a [Field]) {
-        for Field { name, comment, shape, is_optional } in fields {
-            let kind = type_name(shape);
-            let optional = if *is_optional { ", optional" } else { "" };
-            let words = unnamed_words(shape, comment).unwrap_or_default();
-            self.rows += &format!("| `{prefix}{name}` | {kind}{optional} | {comment}{words}");
+    fn add(&mut self, prefix: &str, mut fields: &[Field]) {
+        let own = self.described.len();
+        self.described.push(Described { heading: self.heading, prefix: prefix.into(), fields: Vec::new() });
 
-            // Listing a nested object at each place where it occurs would take hundreds of rows.
-            let inner = shape.fields();
-            let is_nested = !prefix.is_empty();
-            let earlier = self.objects.iter().find(|(_, fields)| *fields == inner);
-            if is_nested && let Some((earlier, _)) = earlier {
-                self.rows += &format!(" It has the same fields as `{earlier}` above. |\n");
-                continue;
+        while let [field, rest @ ..] = fields {
+            if let Some((count @ MIN_LINKED_FIELDS.., place)) = self.earlier(fields) {
+                let names: Vec<_> = fields[..count].iter().map(|it| format!("`{}`", it.name)).collect();
+                self.text +=
+                    &format!("| `{prefix}…` | | The fields {}, as in {place}. |\n", names.join(", "));
+                fields = &fields[count..];
+            } else {
+                self.add_field(prefix, field);
+                self.described[own].fields.push(field.clone());
+                fields = rest;
             }
+        }
+    }
 
-            self.rows += " |\n";
-            if !inner.is_empty() {
-                let brackets = if kind.starts_with("array") { "[]" } else { "" };
-                self.objects.push((format!("{prefix}{name}"), inner));
-                self.add(&format!("{prefix}{name}{brackets}."), inner);
-            }
+    fn add_field(&mut self, prefix: &str, Field { name, comment, shape, is_optional }: &Field) {
+        let kind = type_name(shape);
+        let optional = if *is_optional { ", optional" } else { "" };
+        let words = unnamed_words(shape, comment).unwrap_or_default();
+        self.text += &format!("| `{prefix}{name}` | {kind}{optional} | {comment}{words}");
+
+        let inner = shape.fields();
+        if let Some(earlier) = self.described.iter().find(|it| !inner.is_empty() && it.fields == inner) {
+            self.text += &format!(" It has the fields of {}. |\n", self.place_of(earlier));
+        } else {
+            let brackets = if kind.starts_with("array") { "[]" } else { "" };
+            self.text += " |\n";
+            self.add(&format!("{prefix}{name}{brackets}."), inner);
+        }
+    }
+
+    /// Returns the largest number of leading fields that one earlier object describes, and its place.
+    fn earlier(&self, fields: &[Field]) -> Option<(usize, String)> {
+        let count =
+            |earlier: &Described<'_>| fields.iter().take_while(|it| earlier.fields.contains(it)).count();
+        let best = self.described.iter().rev().max_by_key(|earlier| count(earlier))?;
+        Some((count(best), self.place_of(best)))
+    }
+
+    fn place_of(&self, Described { heading, prefix, .. }: &Described<'_>) -> String {
+        let link = format!("[{heading}](#{})", anchor_of(heading));
+        match (prefix.trim_end_matches(['.', '[', ']']), *heading == self.heading) {
+            ("", true) => "the rows above".into(),
+            ("", false) => link,
+            (field, true) => format!("`{field}` above"),
+            (field, false) => format!("`{field}` of {link}"),
         }
     }
 }
