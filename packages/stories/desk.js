@@ -165,6 +165,20 @@ export class Desk {
   }
 
   /**
+   * Returns what still vouches for a file after a withdrawal. A yank ends the remarks and reviews too, unless the
+   * federation's readers trust those, and never trusted what was yanked.
+   * @param {Statement[]} taken
+   * @param {Size} file
+   */
+  vouchingAfter(taken, file) {
+    const all = this.about([file]);
+    const left = all.filter((one) => !taken.includes(one) && this.mayVouch(one));
+    if (left.some(isPlain)) return left;
+    const yanked = all.filter((one) => isPlain(one) && (taken.includes(one) || this.isWithdrawn(one)));
+    return left.filter((one) => yanked.length === 0 || (this.isVouched(one) && !yanked.some(this.isVouched)));
+  }
+
+  /**
    * Returns the numbers of the statements that withdrawing a file takes back, of the colleagues' that are left, and of
    * the other photos that share a size.
    * @param {Size} file
@@ -183,9 +197,9 @@ export class Desk {
     const unshared = sizes.filter((size) => others.every(({ files }) => !files.includes(size)));
     const goes = (/** @type {Statement} */ one) => owns(one) || (!isOther(one) && this.about(unshared).includes(one));
     const taken = this.about(sizes).filter(isOpen).filter(goes);
-    const left = this.about(taken.flatMap(({ files }) => files)).filter(
-      (one) => one.key !== this.key && this.mayVouch(one),
-    );
+    const files = taken.flatMap((one) => one.files);
+    const vouching = files.flatMap((size) => this.vouchingAfter(taken, size));
+    const left = this.about(files).filter((one) => one.key !== this.key && vouching.includes(one));
     const numbers = (/** @type {Statement[]} */ some) => some.map(({ number }) => number);
     return { taken: numbers(taken), left: numbers(left), others: numbers(others) };
   }
