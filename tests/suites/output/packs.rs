@@ -246,6 +246,18 @@ fn a_file_with_its_own_receipt_discloses_no_other_name_of_its_folder() {
 }
 
 #[test]
+fn a_folders_own_receipts_are_not_reported_as_left_out() {
+    let solo = Solo::start();
+    solo.files("case/report case/photo");
+    solo.attest("-r case").success();
+    assert_eq!(solo.attest("-r case").success().stderr, "");
+    assert_eq!(solo.run("pack case --node {node} -o all.zip").success().stderr, "");
+
+    solo.write("case/stray.jurat", "notes");
+    assert_says(&solo.attest("-r case"), 0, "left out: 1 receipt");
+}
+
+#[test]
 fn a_pack_survives_a_mac() {
     let solo = Solo::start();
     solo.files("caf\u{e9}");

@@ -146,8 +146,7 @@ impl Selection {
         claim: &Claim,
     ) -> Result<(), Failure> {
         let path = &sidecar.path;
-        let is_beside =
-            path.is_file() && sidecar.owners().iter().any(|owner| owner.symlink_metadata().is_ok());
+        let is_beside = path.is_file() && sidecar.is_beside_owner();
         if !is_beside && path.is_file() {
             let owner = sidecar.owner(path);
             if !is_aside(path, &owner) && !self.omissions.cover_named(&owner) {
@@ -307,7 +306,10 @@ impl Selection {
             } else if !kind.is_file() {
                 "not a file"
             } else if let Some(sidecar) = Sidecar::of(&path) {
-                self.skip(&sidecar);
+                // Nobody misses the receipts of the last run.
+                if !sidecar.is_beside_owner() {
+                    self.skip(&sidecar);
+                }
                 continue;
             } else {
                 let content = read_small(&path);
@@ -342,7 +344,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let at = |name: &str| dir.path().join(name);
         fs::create_dir_all(at("sub/.git")).unwrap();
-        for name in ["b", "a", "a.jurat", ".hidden", "sub/c", "sub/.git/config"] {
+        for name in ["b", "a", "a.jurat", "stray.jurat", ".hidden", "sub/c", "sub/.git/config"] {
             fs::write(at(name), name).unwrap();
         }
         fs::write(at("ana.key"), "PRIVATE+KEY+ana+00000000+AAAA\n").unwrap();

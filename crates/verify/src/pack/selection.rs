@@ -18,7 +18,7 @@ use crate::{
         evidence::{
             Claimed, Evidence, parent,
             privacy::PrivateFiles,
-            sidecar::{Sidecar, SidecarKind, is_hidden, is_named_like, receipt_path, with_own_name},
+            sidecar::{Sidecar, SidecarKind, is_hidden, receipt_path, with_own_name},
         },
         folder::{self, Folder},
         left_out::LeftOut,
@@ -186,8 +186,11 @@ impl PackSelection {
             let kind = entry.file_type().map_err(|error| unreadable(&path, &error))?;
             match own_name.to_str().filter(|_| kind.is_file() || kind.is_dir()) {
                 None => self.left_out.add(&path, UNFIT),
-                _ if kind.is_file() && Sidecar::of(&path).is_some() => {
-                    self.left_out.receipts += usize::from(is_named_like(SidecarKind::Receipt, &path));
+                _ if kind.is_file()
+                    && let Some(sidecar) = Sidecar::of(&path) =>
+                {
+                    let is_stray = sidecar.kind == SidecarKind::Receipt && !sidecar.is_beside_owner();
+                    self.left_out.receipts += usize::from(is_stray);
                 }
                 Some(text) if is_hidden(&path) || is_litter(text) => self.left_out.add(&path, "excluded"),
                 _ if kind.is_dir() && evidence.is_store(&path) => self.left_out.add(&path, "the receipts"),

@@ -57,6 +57,11 @@ impl Sidecar {
         Some(Self { path: path.into(), kind, stem: without_extension(&up_to_suffix)? })
     }
 
+    /// Returns true if a file to which it could belong exists.
+    pub fn is_beside_owner(&self) -> bool {
+        self.owners().iter().any(|owner| owner.symlink_metadata().is_ok())
+    }
+
     /// Returns the files to which it could belong, the most literal reading first: for `a.0f1e2d3c.jurat`, both
     /// `a.0f1e2d3c` and `a`.
     pub fn owners(&self) -> Vec<PathBuf> {
