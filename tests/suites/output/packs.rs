@@ -246,6 +246,26 @@ fn a_file_with_its_own_receipt_discloses_no_other_name_of_its_folder() {
 }
 
 #[test]
+fn a_folders_manifest_is_packed_if_the_files_own_statement_does_not_vouch_for_it() {
+    let solo = Solo::start();
+    let own =
+        [("--caption typo", true), ("--finding mistake", true), ("--type https://example.org/review", false)];
+    for (number, (words, is_withdrawn)) in own.into_iter().enumerate() {
+        let (folder, file) = (format!("case-{number}"), format!("case-{number}/report"));
+        solo.files(&format!("{file} {folder}/informant"));
+        solo.attest(&format!("{folder} --manifest")).success();
+        solo.attest(&format!("{file} {words}")).success();
+        if is_withdrawn {
+            solo.run(&format!("withdraw {file}.jurat --reason wrong --key ana.key --node {{node}}"))
+                .success();
+        }
+        pack(&solo, &file, &format!("{folder}.zip"));
+        let lines = solo.verify(&format!("{folder}.zip --pack")).success().json_lines();
+        assert!(lines.iter().any(|line| line["outcome"] == "trusted"), "{words}: {lines:?}");
+    }
+}
+
+#[test]
 fn a_folders_own_receipts_are_not_reported_as_left_out() {
     let solo = Solo::start();
     solo.files("case/report case/photo");

@@ -36,7 +36,7 @@ use crate::{
 };
 
 /// The folder below which a draft shows its files.
-const ROOT: &str = "files";
+pub(super) const ROOT: &str = "files";
 /// Number of bytes of a file that are searched for a secret key.
 const MAX_KEY_BYTES: usize = 4096;
 
@@ -171,16 +171,16 @@ impl Packer {
     ) -> Result<Draft, PackError> {
         let source: SharedSource = Arc::new(node);
         let (_, anchor, _) = self.open(&source)?;
-        let selection = PackSelection::of(paths, self, &Verifier::new(anchor), report)?;
+        let mut selection = PackSelection::of(paths, self, &Verifier::new(anchor), report)?;
 
         // Hashing may have taken hours, and the pack must have the withdrawals of that time too.
         let (view, anchor, history) = self.open(&source)?;
         let verifier = Verifier::new(anchor.clone());
-        let pack_at = |node: &Candidate| {
+        let pack_at = |node: &Candidate, selection: &PackSelection| {
             let lookup = view.open(node)?;
             lookup.lag().map_or(Ok(()), Err)?;
             let contents =
-                Contents { history: history.to_json().into(), ..ask(lookup, &anchor, &selection, report)? };
+                Contents { history: history.to_json().into(), ..ask(lookup, &anchor, selection, report)? };
             let pack = Pack::new(ROOT.as_ref(), contents, verifier.clone())
                 .map_err(|failure| failure.about(&"the node's evidence does not hold"))?;
             let verdicts = pack.verdicts();
@@ -190,7 +190,10 @@ impl Packer {
         let is_complete = |(pack, verdicts): &(Pack, Vec<Verdict>)| {
             pack.scope().is_complete() && verdicts.iter().all(|verdict| verdict.undecided() == 0)
         };
-        let (pack, verdicts) = view.read(pack_at, is_complete)?;
+        let draft = |selection: &PackSelection| view.read(|node| pack_at(node, selection), is_complete);
+        let first = draft(&selection)?;
+        let (pack, verdicts) =
+            if selection.add_needed_manifests(&first.1, report)? { draft(&selection)? } else { first };
 
         refuse_invalid(&verdicts, &selection)?;
         Ok(Draft { pack, verdicts, sources: selection.sources, store: self.store.clone() })

@@ -2,18 +2,23 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap, HashSet},
-    fs,
+    fs, mem,
     path::{Path, PathBuf},
     rc::Rc,
 };
 
+use jurat_api::time::parse_rfc3339;
 use jurat_crypto::Digest;
 use jurat_os::files::{located, unreadable};
 use jurat_text::names;
+use serde_json::value::RawValue;
 
-use super::{PackError, PackEvent, Packer, packer::not_valid};
+use super::{
+    PackError, PackEvent, Packer,
+    packer::{ROOT, not_valid},
+};
 use crate::{
-    Failure, Verifier,
+    Failure, Verdict, Verifier,
     files::{
         evidence::{
             Claimed, Evidence, parent,
@@ -28,9 +33,11 @@ use crate::{
     },
     rules::{
         assessment::Assessment,
+        keys::attestor_key::AttestorKey,
         manifest::{Item, LoadedManifest, ManifestReport, paths},
         report::Report,
         statement::StatementKind,
+        withdrawal::WithdrawalStatus,
     },
 };
 
@@ -47,6 +54,18 @@ pub(super) struct Chosen {
     pub(super) is_evidence: bool,
 }
 
+/// A folder's manifest with a signer's earliest date for a file. It tells of other names, so it is packed only if needed.
+struct Reserve {
+    /// The file's name in the pack.
+    file: PathBuf,
+    /// The fingerprint of the manifest's signer.
+    signer: Option<String>,
+    /// The manifest's name in the pack.
+    name: PathBuf,
+    path: PathBuf,
+    digest: Digest,
+}
+
 pub(super) struct PackSelection {
     /// The files by their names in the pack.
     pub(super) sources: BTreeMap<String, Chosen>,
@@ -56,6 +75,7 @@ pub(super) struct PackSelection {
     pub(super) changed: HashMap<PathBuf, Report>,
     /// The manifests that the user named apart from their files.
     chosen: HashSet<PathBuf>,
+    reserves: Vec<Reserve>,
     notices: BTreeSet<String>,
     left_out: LeftOut,
     /// The recycle bins and folders of thumbnails that `left_out` names.
@@ -75,6 +95,7 @@ impl PackSelection {
             receipts: HashMap::new(),
             changed: HashMap::new(),
             chosen: HashSet::new(),
+            reserves: Vec::new(),
             notices: BTreeSet::new(),
             left_out: LeftOut::default(),
             named_bins: HashSet::new(),
@@ -140,6 +161,41 @@ impl PackSelection {
         }
         paths::check_all(selection.sources.keys().map(String::as_str)).map_err(Failure::Usage)?;
         Ok(selection)
+    }
+
+    /// Adds the folders' manifests without which a file's verdict could differ. Returns true if there are any.
+    ///
+    /// Only the log shows whether a signer's other statement stands, so this takes the verdicts on a first draft.
+    pub(super) fn add_needed_manifests(
+        &mut self,
+        verdicts: &[Verdict],
+        report: &dyn Fn(PackEvent<'_>),
+    ) -> Result<bool, Failure> {
+        let by_name: HashMap<_, _> =
+            verdicts.iter().filter_map(|it| Some((it.path().strip_prefix(ROOT).ok()?, it))).collect();
+        let (needless, needed): (Vec<_>, Vec<_>) =
+            mem::take(&mut self.reserves).into_iter().partition(|reserve| {
+                let reports = by_name.get(&*reserve.file).map_or_default(|verdict| verdict.reports());
+                reports.iter().any(|it| it.fingerprint == reserve.signer && vouches(it))
+            });
+
+        let (count, mut notices) = (self.sources.len(), BTreeSet::new());
+        for Reserve { name, path, digest, .. } in needed {
+            if !self.sources.contains_key(&paths::spell(&name)) {
+                notices.insert(disclosure(&path));
+            }
+            self.add(&name, Chosen { path, digest, is_evidence: true })?;
+        }
+        for reserve in needless.iter().filter(|it| !self.sources.contains_key(&paths::spell(&it.name))) {
+            let shown = names::shown(&reserve.path);
+            notices.insert(format!(
+                "{shown} proves an earlier date, but lists a whole folder: name it too if it may be packed"
+            ));
+        }
+        for notice in &notices {
+            report(PackEvent::Notice(notice));
+        }
+        Ok(self.sources.len() > count)
     }
 
     fn refuse_private(&self, evidence: &mut Evidence) -> Result<(), PackError> {
@@ -266,18 +322,14 @@ impl PackSelection {
                 && let Some(manifest) = manifest
                 && !self.sources.contains_key(&paths::spell(&place_of(manifest, name)))
             {
-                let signer = &assessment.report.fingerprint;
-                let has_other_evidence = holding.iter().zip(&unpacked).any(|(other, manifest)| {
-                    other.report.fingerprint == *signer
-                        && manifest
-                            .is_none_or(|it| self.sources.contains_key(&paths::spell(&place_of(it, name))))
-                });
-                if manifest.folder && has_other_evidence {
-                    // A date is no reason to disclose the names of other files.
-                    let shown = names::shown(&manifest.path);
-                    self.notices.insert(format!(
-                        "{shown} proves an earlier date, but lists a whole folder: name it too if it may be packed"
-                    ));
+                if manifest.folder {
+                    self.reserves.push(Reserve {
+                        file: name.into(),
+                        signer: assessment.report.fingerprint.clone(),
+                        name: place_of(manifest, name),
+                        path: manifest.path.clone(),
+                        digest: matcher.manifest(&manifest.path)?.digest,
+                    });
                 } else {
                     self.add_other_manifest(name, manifest, matcher)?;
                 }
@@ -301,8 +353,7 @@ impl PackSelection {
             return Ok(());
         }
         if report.folder {
-            self.notices
-                .insert(format!("{shown} is packed too, with the names and digests of its whole folder"));
+            self.notices.insert(disclosure(&report.path));
         }
         self.add_manifest(parent(&place_of(report, name)), &*matcher.manifest(&report.path)?)
     }
@@ -417,6 +468,28 @@ impl PackSelection {
             self.receipts.entry(claimed.position.index).or_default().insert(path.into());
         }
     }
+}
+
+fn disclosure(manifest: &Path) -> String {
+    format!("{} is packed too, with the names and digests of its whole folder", names::shown(manifest))
+}
+
+/// Returns true if a statement is plain, and stands for the readers of its key and of its federation.
+fn vouches(report: &Report) -> bool {
+    let (predicate_type, predicate) = match &report.manifest {
+        Some(manifest) => (manifest.predicate_type.as_str(), &manifest.predicate),
+        None => (report.predicate_type.as_deref().unwrap_or_default(), &report.predicate),
+    };
+    let time = |text: &Option<String>| text.as_deref().and_then(parse_rfc3339);
+    let is_late = |key: &AttestorKey| {
+        let is_retired =
+            time(&key.shown.grace_until).is_some_and(|end| time(&report.no_later_than) > Some(end));
+        key.signed_after_theft || key.federation_ended || is_retired
+    };
+    report.valid
+        && report.withdrawal.as_ref().is_some_and(|it| it.status == WithdrawalStatus::NotWithdrawn)
+        && StatementKind::of(predicate_type, predicate.as_deref().map(RawValue::get)) == StatementKind::Plain
+        && !report.attestor_key.as_ref().is_some_and(is_late)
 }
 
 /// Returns the path in the pack for a manifest that lists a file. That of a folder goes to the top.
