@@ -108,9 +108,11 @@ export function asLogged({ subjects, predicate }, { payloadOf, vouchesAgain }, p
   const statements = pasts[0]?.statements ?? [];
   const same = statements.filter(desk.isOwn).filter(saysTheSame).pop();
   if (!same) return { subjects, predicate };
-  if (same.withdrawn === "no" || !vouchesAgain) return { subjects: signedIn(same), predicate };
+  // Readers doubt a statement for a later entry that was erased.
+  const isOvertaken = pasts[0].hidden?.some(({ index, decision }) => decision !== null && index > same.index);
+  if ((same.withdrawn === "no" && !isOvertaken) || !vouchesAgain) return { subjects: signedIn(same), predicate };
 
-  // A withdrawal is final for these bytes, so the new statement needs others.
+  // A log takes the same bytes only once, so the new statement needs others.
   const [first, ...others] = subjects;
   const annotations = { ...first.annotations, revision: statements[statements.length - 1].index };
   return { subjects: [{ ...first, annotations }, ...others], predicate };

@@ -142,6 +142,15 @@ describe("corrections", { skip }, () => {
     assert.equal((await sign("yanked", day, { vouchAgain: true })).status, "stands");
   });
 
+  test("vouching again clears the doubt of a colleague's erased entry", async () => {
+    const first = await sign("erased", day);
+    await log.erase([(await sign("erased", night, { caption: "unlawful" })).verdict.index]);
+    await assert.rejects(ask("erased", [first]), /erased/);
+    const again = async () => (await sign("erased", day, { vouchAgain: true })).verdict.index;
+    assert.equal(await again(), await again());
+    await ask("erased", [first]);
+  });
+
   test("a routine run doesn't bring back a caption whose correction added a size", async () => {
     const monday = await publish("h", "Sunday", ["h 640"]);
     await sign("h", night, { caption: "Saturday", photo, renditions: [{ file: "h 500" }] });

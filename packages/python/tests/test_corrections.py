@@ -147,6 +147,14 @@ class Corrections(unittest.TestCase):
         self.assertRaisesRegex(jurat.Failure, "withdrawn", self.sign, b"yanked", NIGHT)
         self.assertEqual(self.sign(b"yanked", DAY, vouch_again=True).status, "stands")
 
+    def test_vouching_again_clears_the_doubt_of_a_colleagues_erased_entry(self):
+        first = self.sign(b"erased", DAY)
+        self.log.erase(self.sign(b"erased", NIGHT, caption="unlawful").verdict.index)
+        self.assertRaisesRegex(jurat.NotTrusted, "erased", self.ask, b"erased", [first])
+        again = [self.sign(b"erased", DAY, vouch_again=True).verdict.index for _ in range(2)]
+        self.assertEqual(again[0], again[1])
+        self.ask(b"erased", [first])
+
     def test_a_routine_run_does_not_bring_back_a_caption_whose_correction_added_a_size(self):
         monday = self.publish(b"h", "Sunday", b"h 640")
         self.sign(b"h", NIGHT, caption="Saturday", photo=PHOTO, renditions=[jurat.Rendition(b"h 500")])

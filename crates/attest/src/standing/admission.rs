@@ -143,7 +143,8 @@ pub(crate) fn admit_alone(
         warnings.extend(reviser.revise(prepared, past)?);
         if past.retraction.is_none() {
             warnings.extend(caution(prepared, past));
-        } else if past.has(&prepared.attestation) {
+        }
+        if past.is_spent(&prepared.attestation, claim.vouches_again) {
             let last = past.statements().map(|it| it.found.index).max().unwrap_or(0);
             prepared.attestation =
                 claim.sign_subjects(signer, &naming::revised(&prepared.attestation, last))?;

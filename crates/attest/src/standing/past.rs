@@ -49,6 +49,14 @@ impl Past {
         best.ok_or_else(|| Failure::unreachable("no node has answered"))
     }
 
+    /// Returns true if the log has a statement already, and repeating it wouldn't vouch for its file again: the file is
+    /// retracted, or readers doubt it for a later entry that was erased.
+    pub(super) fn is_spent(&self, new: &Attestation, vouches_again: bool) -> bool {
+        let Some(same) = self.same_as(new) else { return false };
+        let mut hidden = self.files.iter().flat_map(|(_, authorship)| &authorship.gaps.hidden);
+        self.retraction.is_some() || (vouches_again && hidden.any(|it| it.is_erased && it.index > same.index))
+    }
+
     fn is_complete(&self) -> bool {
         self.gap().is_none() && self.outage().is_none()
     }
@@ -162,8 +170,12 @@ impl Past {
 
     /// Returns true if the log has this very statement, so that sending it changes nothing.
     pub(crate) fn has(&self, new: &Attestation) -> bool {
+        self.same_as(new).is_some()
+    }
+
+    fn same_as(&self, new: &Attestation) -> Option<&Found> {
         let id = withdrawal_subject(new);
-        self.statements().any(|it| withdrawal_subject(&it.found.attestation) == id)
+        self.statements().map(|it| &it.found).find(|it| withdrawal_subject(&it.attestation) == id)
     }
 
     /// Replaces a new statement by the key's earlier one, if that says the same.

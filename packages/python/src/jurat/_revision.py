@@ -92,10 +92,13 @@ class Reviser:
         same = next(filter(says_the_same, filter(self.desk.is_own, reversed(statements))), None)
         if not same:
             return draft
-        if same.withdrawn == "no" or not self.vouches_again:
+        # Readers doubt a statement for a later entry that was erased.
+        erased = (each.entry.index for each in self.pasts[0].hidden if each.entry.decision is not None)
+        is_overtaken = any(index > same.index for index in erased)
+        if (same.withdrawn == "no" and not is_overtaken) or not self.vouches_again:
             return Draft(subjects_in(same.claim.attestation), draft.predicate)
 
-        # A withdrawal is final for these bytes, so the new statement needs others.
+        # A log takes the same bytes only once, so the new statement needs others.
         first, *others = draft.subjects
         annotations = fields_of(first.get("annotations")) | {"revision": statements[-1].index}
         return Draft([first | {"annotations": annotations}, *others], draft.predicate)
