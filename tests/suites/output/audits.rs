@@ -187,6 +187,58 @@ fn an_audit_notices_a_yanked_file_that_is_vouched_for_again() {
 }
 
 #[test]
+fn an_accepted_warning_about_a_yanked_file_excuses_no_later_statement() {
+    let log = with_keys("ci");
+    log.files("app");
+    play(
+        &log,
+        "attest app --names --key ci.key
+         withdraw app.jurat --reason yanked --key ci.key",
+    );
+    let warning = ask(&log, "attest app --names --finding malware --key ci.key -o warning.jurat --json");
+    let accepted = format!("app=entry {}", warning.success().json()["index"]);
+    assert_eq!(audit(&log, "ci.pub", &["app", &accepted]), (0, vec![]));
+
+    play(&log, "attest app --names --vouch-again --key ci.key");
+    assert_eq!(audit(&log, "ci.pub", &["app", &accepted]), (1, vec!["app".into()]));
+}
+
+#[test]
+fn an_audit_notices_the_return_of_a_file_whose_statement_was_erased() {
+    let log = with_keys("ci");
+    log.files("app");
+    play(
+        &log,
+        "attest app --names --key ci.key
+         proposal create --erase 0 --description order FOUNDER",
+    );
+    until_true("the erasure", || ask(&log, "log entry 0 --json").stdout.contains("erased"));
+    assert_eq!(audit(&log, "ci.pub", &["app"]), (0, vec![]));
+
+    play(&log, "attest app --names --caption back --vouch-again --key ci.key");
+    assert_eq!(audit(&log, "ci.pub", &["app"]), (1, vec!["app".into()]));
+}
+
+#[test]
+fn vouching_again_clears_the_doubt_of_a_later_erased_entry() {
+    let log = with_keys("ci");
+    log.files("app");
+    play(
+        &log,
+        "attest app --key ci.key
+         attest app --caption unlawful --key ci.key -o caption.jurat
+         proposal create --erase 1 --description order FOUNDER",
+    );
+    let verdict = || log.run(&format!("verify app --attestor ci.pub {LOG} --json")).json_lines().remove(0);
+    until_true("the erasure", || verdict()["doubt"] == "erased");
+
+    let again =
+        || ask(&log, "attest app --vouch-again --key ci.key --json").success().json()["index"].clone();
+    assert_eq!(again(), again());
+    assert_eq!(verdict()["outcome"], "trusted");
+}
+
+#[test]
 fn a_signers_list_shows_the_newest_first() {
     let log = with_keys("ci");
     log.files("a b c d e");

@@ -40,7 +40,8 @@ pub(super) fn run(
             Err(Failure::Incomplete("a withheld entry may match; search another copy of the log".into()))
         }
         (Some(list), 1..) => Err(Failure::CheckFailed(format!(
-            "statements that stand for {watched}, and that {list} lacks: {count}"
+            "statements that stand for {watched}, and that {list} lacks: {count}. After a withdrawal, a listed file \
+             needs a line for the new statement too: 'DIGEST  entry INDEX'"
         ))),
         _ if !is_proven => Err(Failure::Incomplete(format!(
             "can't tell what {watched} has signed lately: the log is not proven to be up to date, or to show each \

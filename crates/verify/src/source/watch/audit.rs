@@ -49,8 +49,8 @@ impl Audit {
     /// digest. If there is none and the [extent is proven](Extent::is_proven), nothing else stands in this name.
     ///
     /// Once a file was signed under a listed name, each further name of it has to be listed too, and `-` stands for none.
-    /// After a withdrawal about a file, a new statement about it needs a line whose name is `entry` and its index, as in
-    /// `entry 12`.
+    /// After a withdrawal or an erased entry about a file, each new statement about it needs a line whose name is `entry` and
+    /// its index, as in `entry 12`, up to the first plain one.
     #[must_use]
     pub fn expecting(self, files: impl IntoIterator<Item = (PathBuf, Digest)>) -> Self {
         Self { expected: Some(Expected::new(files)), ..self }
@@ -114,6 +114,9 @@ impl Audit {
                 }
                 Concern::Missing(redaction) if redaction.decision().is_none() => {
                     withheld.push(Missing::of(&redaction));
+                }
+                Concern::Missing(erased) if let Some(list) = &mut expected => {
+                    list.read_erased(index, &erased.tombstone);
                 }
                 _ => {}
             });

@@ -6,7 +6,7 @@ use std::{
 };
 
 use jurat_crypto::Digest;
-use jurat_log::{Attestation, WITHDRAWAL_TYPE, validate_attestation, withdrawal_subject};
+use jurat_log::{Attestation, Tombstone, WITHDRAWAL_TYPE, validate_attestation, withdrawal_subject};
 
 use crate::{
     Failure,
@@ -22,6 +22,8 @@ const RETURN_PREFIX: &str = "entry ";
 #[derive(Debug, Clone, Default)]
 pub(super) struct Expected {
     files: BTreeMap<Digest, ExpectedFile>,
+    /// The files' digests by their keys in the subject map, which is all that an erased entry shows.
+    by_key: BTreeMap<Digest, Digest>,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -31,14 +33,18 @@ struct ExpectedFile {
     returns: BTreeSet<u64>,
     /// True once a statement has bound one of the names. Until then, they may be mere labels.
     are_signed: bool,
-    /// The first index of each statement about the file, by the subject of its withdrawals. Anyone can log a statement again.
-    statements: BTreeMap<Digest, u64>,
+    /// The first index and the kind of each statement about the file, by the subject of its withdrawals. Anyone can log a
+    /// statement again.
+    statements: BTreeMap<Digest, (u64, StatementKind)>,
+    /// The indexes of the erased statements. Each may have been withdrawn.
+    erased: Vec<u64>,
 }
 
 impl Expected {
     pub(super) fn new(lines: impl IntoIterator<Item = (PathBuf, Digest)>) -> Self {
         let mut expected = Self::default();
         for (name, digest) in lines {
+            expected.by_key.insert(Tombstone::key_of(&digest), digest);
             let file = expected.files.entry(digest).or_default();
             match name.to_str().and_then(|name| name.strip_prefix(RETURN_PREFIX)?.parse().ok()) {
                 Some(index) => _ = file.returns.insert(index),
@@ -51,10 +57,9 @@ impl Expected {
     /// Reads the next statement, and returns true if the list accounts for it.
     pub(super) fn read(&mut self, index: u64, attestation: &Attestation) -> bool {
         let Ok(statement) = validate_attestation(attestation) else { return false };
+        let kind = StatementKind::of(statement.predicate_type(), statement.predicate());
         // A withdrawal vouches for nothing. But a finding counts for readers, whatever its type.
-        if statement.predicate_type() == WITHDRAWAL_TYPE
-            && StatementKind::of(WITHDRAWAL_TYPE, statement.predicate()) != StatementKind::Finding
-        {
+        if statement.predicate_type() == WITHDRAWAL_TYPE && kind != StatementKind::Finding {
             return true;
         }
 
@@ -64,15 +69,22 @@ impl Expected {
         for digest in statement.subjects().iter().map(jurat_log::Subject::sha256) {
             let listed = digest.and_then(|digest| Some((digest, self.files.get_mut(&digest)?)));
             has_all &= listed.is_some_and(|(digest, listed)| {
-                listed.statements.entry(id).or_insert(index);
+                listed.statements.entry(id).or_insert((index, kind));
                 listed.read(&digest, &subjects)
             });
         }
         has_all
     }
 
-    /// Returns the statements that follow a withdrawal about their file, until one whose index the list names. A thief
-    /// could otherwise vouch for a yanked release.
+    /// Reads the next erased entry.
+    pub(super) fn read_erased(&mut self, index: u64, tombstone: &Tombstone) {
+        for digest in tombstone.keys().iter().filter_map(|key| self.by_key.get(key)) {
+            self.files.entry(*digest).or_default().erased.push(index);
+        }
+    }
+
+    /// Returns the statements that follow a withdrawal or an erased entry about their file, unless the list names their
+    /// index, or that of a plain statement in between. A thief could otherwise vouch for a yanked release.
     ///
     /// `withdrawn_at` gets a statement's index and the subject of its withdrawals.
     pub(super) fn revivals(
@@ -81,12 +93,19 @@ impl Expected {
     ) -> Result<BTreeSet<u64>, Failure> {
         let mut revivals = BTreeSet::new();
         for file in self.files.values() {
-            let statements: BTreeMap<_, _> = file.statements.iter().map(|(id, index)| (*index, id)).collect();
+            let statements: BTreeMap<_, _> =
+                file.statements.iter().map(|(id, (index, kind))| (*index, (id, kind))).collect();
             let after = |index: u64| statements.range(index + 1..).next().map(|(index, _)| *index);
-            let (mut returns, mut is_revived) = (BTreeSet::new(), false);
-            for (index, id) in &statements {
-                is_revived = (is_revived || returns.contains(index)) && !file.returns.contains(index);
-                revivals.extend(is_revived.then_some(*index));
+            let mut returns: BTreeSet<_> = file.erased.iter().copied().filter_map(after).collect();
+            let mut is_yanked = false;
+            for (index, (id, kind)) in &statements {
+                is_yanked |= returns.contains(index);
+                if file.returns.contains(index) {
+                    // A warning about a yanked file doesn't bring it back.
+                    is_yanked &= **kind != StatementKind::Plain;
+                } else if is_yanked {
+                    revivals.insert(*index);
+                }
                 if after(*index).is_some() {
                     returns.extend(withdrawn_at(*index, id)?.and_then(after));
                 }
