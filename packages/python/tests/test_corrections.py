@@ -149,7 +149,7 @@ class Corrections(unittest.TestCase):
 
     def test_vouching_again_clears_the_doubt_of_a_colleagues_erased_entry(self):
         first = self.sign(b"erased", DAY)
-        self.log.erase(self.sign(b"erased", NIGHT, caption="unlawful").verdict.index)
+        next(self.log.erase(self.sign(b"erased", NIGHT, caption="unlawful").verdict.index))
         self.assertRaisesRegex(jurat.NotTrusted, "erased", self.ask, b"erased", [first])
         again = [self.sign(b"erased", DAY, vouch_again=True).verdict.index for _ in range(2)]
         self.assertEqual(again[0], again[1])
