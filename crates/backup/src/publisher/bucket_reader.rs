@@ -99,7 +99,7 @@ fn within(name: &str, content: Option<Vec<u8>>, limit: usize) -> Result<Option<V
 }
 
 /// Reads a file, but not a losing clone's bundle that lies beside the committed one with stand-ins. No condition covers
-/// both names, but the tile of their hashes has only one.
+/// both names, but the tile of their hashes has only one. If that tile fits neither, it is damaged, and decides nothing.
 pub(super) fn unless_shadow<E>(
     name: &str,
     read: impl Fn(&str) -> Result<Option<Vec<u8>>, E>,
@@ -107,12 +107,15 @@ pub(super) fn unless_shadow<E>(
     let content = read(name)?;
     if let (Some(bundle), Ok(coord)) = (&content, name.parse::<TileCoord>())
         && coord.kind() == TileKind::Entries
-        && read(&redacted_path(coord))?.is_some()
+        && let Some(redacted) = read(&redacted_path(coord))?
         && let Ok(hashes) = TileCoord::new(TileKind::Hashes(0), coord.index(), coord.width())
         && let Some(hashes) = read(&hashes.path())?
     {
-        let items = bundle_items(coord, bundle).unwrap_or_default();
-        if !items.iter().flat_map(|(_, item)| *item_hash(item).as_bytes()).eq(hashes) {
+        let fits = |bundle: &[u8]| {
+            let items = bundle_items(coord, bundle).unwrap_or_default();
+            items.iter().flat_map(|(_, item)| *item_hash(item).as_bytes()).eq(hashes.iter().copied())
+        };
+        if !fits(bundle) && fits(&redacted) {
             return Ok(None);
         }
     }

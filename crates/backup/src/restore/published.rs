@@ -142,16 +142,17 @@ impl Published {
         if self.has_list() {
             return Vec::new();
         }
-        let is_sound = |bundle: TileCoord| {
-            let content =
-                self.get(&redacted_path(bundle), MAX_BUNDLE_BYTES).ok().flatten().unwrap_or_default();
+        let is_sound = |bundle: TileCoord, path: String| {
+            let content = self.get(&path, MAX_BUNDLE_BYTES).ok().flatten().unwrap_or_default();
             let leaves = log.leaves(bundle.index()).unwrap_or_default();
             let items = legible_items(bundle.index(), &content).zip(&leaves);
             items.filter(|((index, item), leaf)| is_item_of(item, *index, leaf)).count() == bundle.width()
         };
         let redacted =
             TileCoord::entry_tiles(log.size()).filter(|bundle| !self.is_missing(&redacted_path(*bundle)));
-        redacted.filter(|bundle| !is_sound(*bundle)).map(entries_of).collect()
+        // A losing clone may have left its stand-ins beside a bundle that withholds nothing.
+        let is_known = |bundle| is_sound(bundle, redacted_path(bundle)) || is_sound(bundle, bundle.path());
+        redacted.filter(|bundle| !is_known(*bundle)).map(entries_of).collect()
     }
 
     /// Like [`unknown_withholdings`](Self::unknown_withholdings), for those of some requested bundles that this copy of

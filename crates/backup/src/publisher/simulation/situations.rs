@@ -56,6 +56,24 @@ fn a_receipt_waits_for_four_round_trips() {
 }
 
 #[test]
+fn a_losing_clones_stand_ins_stop_no_restore_even_with_damaged_hashes() {
+    let [mut world, mut clone] = [(); 2].map(|()| World::new(Provider::Conditional, 0, None, 1, 3));
+    clone.unique();
+    for branch in [&mut world, &mut clone] {
+        branch.attest(0, 1);
+        branch.rest(2, 8);
+    }
+    clone.withhold(0, index(3));
+    clone.rest(2, 8);
+
+    let (mut files, name) = (world.cloud.state().files.clone(), "tile/redacted/000.p/4");
+    files.insert(name.into(), clone.cloud.state().files[name].clone());
+    assert_eq!(world.restore(files.clone(), None).receipts, world.receipts);
+    files.get_mut("tile/0/000.p/4").unwrap().truncate(7);
+    assert_eq!(world.restore(files, None).receipts, world.receipts);
+}
+
+#[test]
 fn a_file_that_cannot_be_repaired_is_a_problem_until_it_is() {
     let mut world = World::new(Provider::Conditional, 0, None, 1, 3);
     let name = "tile/entries/000.p/3";
