@@ -186,7 +186,7 @@ impl World {
                     is_rightful || !matches!(error, PublishError::Forked),
                     "a clone is told to start a new copy"
                 );
-                if self.cloud.state().has_stray_commit && is_rightful {
+                if is_rightful && self.has_stray_commit() {
                     self.stopped = Some((node, error.to_string()));
                 }
                 continue;
@@ -199,6 +199,20 @@ impl World {
         self.stopped.take_if(|_| !self.nodes.is_empty());
         let listed = self.cloud.state().files.get(LIST).map_or_default(|list| rows_in(list));
         self.redacted.extend(listed.keys().filter(|index| !self.released.contains(index)));
+    }
+
+    /// Returns true if another writer's commit has met a copy that was hurt: a late one, or a clone's in the place of a lost
+    /// file, which leaves decisions of two branches.
+    fn has_stray_commit(&self) -> bool {
+        let (is_late, is_hurt) = {
+            let state = self.cloud.state();
+            (state.has_stray_commit, state.is_hurt)
+        };
+        let has_two_branches = |log: &ReferenceLog<'_>| {
+            let branch = &self.branches[log.checkpoint.to_text().as_str()];
+            Ok(log.decided().iter().any(|decided| branch.iter().all(|batch| batch.checkpoint != *decided)))
+        };
+        is_late || (is_hurt && self.read(has_two_branches) == Ok(true))
     }
 
     fn acknowledge(&mut self, node: &mut Node) {

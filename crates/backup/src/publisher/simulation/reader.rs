@@ -71,6 +71,14 @@ impl<'a> ReferenceLog<'a> {
             && self.tiles.files.keys().any(|name| tile_at(name).is_some_and(is_beyond))
     }
 
+    /// Returns the checkpoints in the decisions, up to the log's size.
+    pub(super) fn decided(&self) -> Vec<Checkpoint> {
+        let notes = published_batches(1, |name, _| self.tiles.get(name)).filter_map(|batch| batch.checkpoint);
+        let checkpoints =
+            notes.filter_map(|note| Checkpoint::parse(Note::parse(note.as_bytes()).ok()?.text()).ok());
+        checkpoints.filter(|it| it.size() <= self.checkpoint.size()).collect()
+    }
+
     /// Returns the leaf hash and the time of each entry.
     pub(super) fn receipts(&self) -> Result<Vec<(Digest, u64)>, String> {
         let mut leaves = Vec::new();
