@@ -5,6 +5,7 @@ mod collector;
 mod completeness;
 pub(crate) mod contents;
 mod disputes;
+mod folder_manifests;
 mod inclusion;
 mod linked;
 mod packer;

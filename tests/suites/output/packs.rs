@@ -266,6 +266,27 @@ fn a_folders_manifest_is_packed_if_the_files_own_statement_does_not_vouch_for_it
 }
 
 #[test]
+fn a_folders_manifest_is_packed_if_the_files_own_statement_follows_the_end_of_its_federation() {
+    let solo = Solo::start();
+    let submit = |line: &str| solo.run(&format!("{line} --node {{node}}")).success().stderr.clone();
+    keygen(&solo, "admin");
+    keygen(&solo, "desk");
+    submit("federation register fed:paper --name paper --admin admin.pub --key admin.key");
+    submit("federation add-attestors desk.pub --as fed:paper --key admin.key --key desk.key");
+    solo.files("case/early case/late");
+    submit("attest case --manifest --key desk.key");
+    submit("attest case/early --key desk.key");
+    submit("federation dissolve --as fed:paper --key admin.key --yes");
+    submit("attest case/late --key desk.key");
+
+    for (file, needs_manifest) in [("early", false), ("late", true)] {
+        let bag = pack(&solo, &format!("case/{file}"), &format!("{file}.zip"));
+        assert_eq!(bag.keys().any(|name| name.ends_with("case.jurat.json")), needs_manifest, "{file}");
+        solo.verify(&format!("{file}.zip --pack --federation fed:paper")).success();
+    }
+}
+
+#[test]
 fn a_folders_own_receipts_are_not_reported_as_left_out() {
     let solo = Solo::start();
     solo.files("case/report case/photo");

@@ -191,9 +191,9 @@ impl Packer {
             pack.scope().is_complete() && verdicts.iter().all(|verdict| verdict.undecided() == 0)
         };
         let draft = |selection: &PackSelection| view.read(|node| pack_at(node, selection), is_complete);
-        let first = draft(&selection)?;
+        let mut first = draft(&selection)?;
         let (pack, verdicts) =
-            if selection.add_needed_manifests(&first.1, report)? { draft(&selection)? } else { first };
+            if selection.add_needed_manifests(&mut first.0, report)? { draft(&selection)? } else { first };
 
         refuse_invalid(&verdicts, &selection)?;
         Ok(Draft { pack, verdicts, sources: selection.sources, store: self.store.clone() })

@@ -7,18 +7,17 @@ use std::{
     rc::Rc,
 };
 
-use jurat_api::time::parse_rfc3339;
 use jurat_crypto::Digest;
 use jurat_os::files::{located, unreadable};
 use jurat_text::names;
-use serde_json::value::RawValue;
 
 use super::{
-    PackError, PackEvent, Packer,
-    packer::{ROOT, not_valid},
+    Pack, PackError, PackEvent, Packer,
+    folder_manifests::{FolderManifest, split_by_need},
+    packer::not_valid,
 };
 use crate::{
-    Failure, Verdict, Verifier,
+    Failure, Verifier,
     files::{
         evidence::{
             Claimed, Evidence, parent,
@@ -33,11 +32,9 @@ use crate::{
     },
     rules::{
         assessment::Assessment,
-        keys::attestor_key::AttestorKey,
         manifest::{Item, LoadedManifest, ManifestReport, paths},
         report::Report,
         statement::StatementKind,
-        withdrawal::WithdrawalStatus,
     },
 };
 
@@ -54,18 +51,6 @@ pub(super) struct Chosen {
     pub(super) is_evidence: bool,
 }
 
-/// A folder's manifest with a signer's earliest date for a file. It tells of other names, so it is packed only if needed.
-struct Reserve {
-    /// The file's name in the pack.
-    file: PathBuf,
-    /// The fingerprint of the manifest's signer.
-    signer: Option<String>,
-    /// The manifest's name in the pack.
-    name: PathBuf,
-    path: PathBuf,
-    digest: Digest,
-}
-
 pub(super) struct PackSelection {
     /// The files by their names in the pack.
     pub(super) sources: BTreeMap<String, Chosen>,
@@ -75,7 +60,8 @@ pub(super) struct PackSelection {
     pub(super) changed: HashMap<PathBuf, Report>,
     /// The manifests that the user named apart from their files.
     chosen: HashSet<PathBuf>,
-    reserves: Vec<Reserve>,
+    /// The manifests that are packed only if a first draft needs them.
+    folder_manifests: Vec<FolderManifest>,
     notices: BTreeSet<String>,
     left_out: LeftOut,
     /// The recycle bins and folders of thumbnails that `left_out` names.
@@ -95,7 +81,7 @@ impl PackSelection {
             receipts: HashMap::new(),
             changed: HashMap::new(),
             chosen: HashSet::new(),
-            reserves: Vec::new(),
+            folder_manifests: Vec::new(),
             notices: BTreeSet::new(),
             left_out: LeftOut::default(),
             named_bins: HashSet::new(),
@@ -163,31 +149,22 @@ impl PackSelection {
         Ok(selection)
     }
 
-    /// Adds the folders' manifests without which a file's verdict could differ. Returns true if there are any.
-    ///
-    /// Only the log shows whether a signer's other statement stands, so this takes the verdicts on a first draft.
+    /// Adds the folders' manifests that a first draft needs. Returns true if there are any.
     pub(super) fn add_needed_manifests(
         &mut self,
-        verdicts: &[Verdict],
+        draft: &mut Pack,
         report: &dyn Fn(PackEvent<'_>),
     ) -> Result<bool, Failure> {
-        let by_name: HashMap<_, _> =
-            verdicts.iter().filter_map(|it| Some((it.path().strip_prefix(ROOT).ok()?, it))).collect();
-        let (needless, needed): (Vec<_>, Vec<_>) =
-            mem::take(&mut self.reserves).into_iter().partition(|reserve| {
-                let reports = by_name.get(&*reserve.file).map_or_default(|verdict| verdict.reports());
-                reports.iter().any(|it| it.fingerprint == reserve.signer && vouches(it))
-            });
-
+        let (needed, needless) = split_by_need(mem::take(&mut self.folder_manifests), draft);
         let (count, mut notices) = (self.sources.len(), BTreeSet::new());
-        for Reserve { name, path, digest, .. } in needed {
+        for FolderManifest { name, path, digest, .. } in needed {
             if !self.sources.contains_key(&paths::spell(&name)) {
                 notices.insert(disclosure(&path));
             }
             self.add(&name, Chosen { path, digest, is_evidence: true })?;
         }
-        for reserve in needless.iter().filter(|it| !self.sources.contains_key(&paths::spell(&it.name))) {
-            let shown = names::shown(&reserve.path);
+        for manifest in needless.iter().filter(|it| !self.sources.contains_key(&paths::spell(&it.name))) {
+            let shown = names::shown(&manifest.path);
             notices.insert(format!(
                 "{shown} proves an earlier date, but lists a whole folder: name it too if it may be packed"
             ));
@@ -322,10 +299,12 @@ impl PackSelection {
                 && let Some(manifest) = manifest
                 && !self.sources.contains_key(&paths::spell(&place_of(manifest, name)))
             {
-                if manifest.folder {
-                    self.reserves.push(Reserve {
+                if manifest.folder
+                    && let Some(genuine) = &assessment.genuine
+                {
+                    self.folder_manifests.push(FolderManifest {
                         file: name.into(),
-                        signer: assessment.report.fingerprint.clone(),
+                        signer: *genuine.verified.attestor.key(),
                         name: place_of(manifest, name),
                         path: manifest.path.clone(),
                         digest: matcher.manifest(&manifest.path)?.digest,
@@ -472,24 +451,6 @@ impl PackSelection {
 
 fn disclosure(manifest: &Path) -> String {
     format!("{} is packed too, with the names and digests of its whole folder", names::shown(manifest))
-}
-
-/// Returns true if a statement is plain, and stands for the readers of its key and of its federation.
-fn vouches(report: &Report) -> bool {
-    let (predicate_type, predicate) = match &report.manifest {
-        Some(manifest) => (manifest.predicate_type.as_str(), &manifest.predicate),
-        None => (report.predicate_type.as_deref().unwrap_or_default(), &report.predicate),
-    };
-    let time = |text: &Option<String>| text.as_deref().and_then(parse_rfc3339);
-    let is_late = |key: &AttestorKey| {
-        let is_retired =
-            time(&key.shown.grace_until).is_some_and(|end| time(&report.no_later_than) > Some(end));
-        key.signed_after_theft || key.federation_ended || is_retired
-    };
-    report.valid
-        && report.withdrawal.as_ref().is_some_and(|it| it.status == WithdrawalStatus::NotWithdrawn)
-        && StatementKind::of(predicate_type, predicate.as_deref().map(RawValue::get)) == StatementKind::Plain
-        && !report.attestor_key.as_ref().is_some_and(is_late)
 }
 
 /// Returns the path in the pack for a manifest that lists a file. That of a folder goes to the top.
