@@ -30,7 +30,7 @@ pub(super) struct Expected {
 struct ExpectedFile {
     names: Vec<PathBuf>,
     /// The indexes of the statements that were meant to follow a withdrawal.
-    returns: BTreeSet<u64>,
+    accepted: BTreeSet<u64>,
     /// True once a statement has bound one of the names. Until then, they may be mere labels.
     are_signed: bool,
     /// The first index and the kind of each statement about the file, by the subject of its withdrawals. Anyone can log a
@@ -47,7 +47,7 @@ impl Expected {
             expected.by_key.insert(Tombstone::key_of(&digest), digest);
             let file = expected.files.entry(digest).or_default();
             match name.to_str().and_then(|name| name.strip_prefix(RETURN_PREFIX)?.parse().ok()) {
-                Some(index) => _ = file.returns.insert(index),
+                Some(index) => _ = file.accepted.insert(index),
                 None => file.names.push(name),
             }
         }
@@ -100,7 +100,7 @@ impl Expected {
             let mut is_yanked = false;
             for (index, (id, kind)) in &statements {
                 is_yanked |= returns.contains(index);
-                if file.returns.contains(index) {
+                if file.accepted.contains(index) {
                     // A warning about a yanked file doesn't bring it back.
                     is_yanked &= **kind != StatementKind::Plain;
                 } else if is_yanked {
