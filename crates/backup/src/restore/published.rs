@@ -12,8 +12,8 @@ use jurat_client::without_passwords;
 use jurat_config::{Config, Withheld};
 use jurat_council::{CouncilHistory, EpochStep, MAX_HISTORY_BYTES};
 use jurat_log::{
-    BatchStamp, Checkpoint, LeafIndex, MAX_NOTE_BYTES, Note, Redaction, TILE_WIDTH, TileCoord, TileKind,
-    TreeSize, UnixMillis,
+    BatchStamp, Checkpoint, Entry, LeafIndex, MAX_NOTE_BYTES, Note, Redaction, TILE_WIDTH, TileCoord,
+    TileKind, TreeSize, UnixMillis,
     redaction::{Cause, redacted_path},
 };
 
@@ -142,16 +142,22 @@ impl Published {
         if self.has_list() {
             return Vec::new();
         }
-        let is_sound = |bundle: TileCoord, path: String| {
-            let content = self.get(&path, MAX_BUNDLE_BYTES).ok().flatten().unwrap_or_default();
+        let content = |path: String| self.get(&path, MAX_BUNDLE_BYTES).ok().flatten().unwrap_or_default();
+        let is_sound = |bundle: TileCoord, content: &[u8]| {
             let leaves = log.leaves(bundle.index()).unwrap_or_default();
-            let items = legible_items(bundle.index(), &content).zip(&leaves);
+            let items = legible_items(bundle.index(), content).zip(&leaves);
             items.filter(|((index, item), leaf)| is_item_of(item, *index, leaf)).count() == bundle.width()
         };
         let redacted =
             TileCoord::entry_tiles(log.size()).filter(|bundle| !self.is_missing(&redacted_path(*bundle)));
-        // A losing clone may have left its stand-ins beside a bundle that withholds nothing.
-        let is_known = |bundle| is_sound(bundle, redacted_path(bundle)) || is_sound(bundle, bundle.path());
+        let is_known = |bundle: TileCoord| {
+            let stand_ins = content(redacted_path(bundle));
+            // A losing clone may have left its version beside a sound bundle. If all its items decode, no withholding is lost.
+            let is_item = |item: &[u8]| Redaction::decode(item).is_some() || Entry::decode(item).is_ok();
+            let items = legible_items(bundle.index(), &stand_ins).filter(|(_, item)| is_item(item));
+            is_sound(bundle, &stand_ins)
+                || (items.count() == bundle.width() && is_sound(bundle, &content(bundle.path())))
+        };
         redacted.filter(|bundle| !is_known(*bundle)).map(entries_of).collect()
     }
 

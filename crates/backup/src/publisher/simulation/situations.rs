@@ -74,6 +74,21 @@ fn a_losing_clones_stand_ins_stop_no_restore_even_with_damaged_hashes() {
 }
 
 #[test]
+#[should_panic(expected = "a restore has losses: [Withholdings(0..3)]")]
+fn a_bundle_that_has_come_back_does_not_excuse_damaged_stand_ins() {
+    let mut world = World::new(Provider::Conditional, 0, None, 1, 3);
+    let mut files = world.cloud.state().files.clone();
+    world.withhold(0, index(2));
+    world.rest(2, 8);
+
+    let name = "tile/redacted/000.p/3";
+    let mut damaged = world.cloud.state().files[name].clone();
+    damaged.pop();
+    files.insert(name.into(), damaged);
+    world.restore(files, None);
+}
+
+#[test]
 fn a_file_that_cannot_be_repaired_is_a_problem_until_it_is() {
     let mut world = World::new(Provider::Conditional, 0, None, 1, 3);
     let name = "tile/entries/000.p/3";
