@@ -109,7 +109,8 @@ export function asLogged({ subjects, predicate }, { payloadOf, vouchesAgain }, p
   const same = statements.filter(desk.isOwn).filter(saysTheSame).pop();
   if (!same) return { subjects, predicate };
   // Readers doubt a statement for a later entry that was erased.
-  const isOvertaken = pasts[0].hidden?.some(({ index, decision }) => decision !== null && index > same.index);
+  const hidden = pasts.slice(0, subjects.length).flatMap((past) => past.hidden ?? []);
+  const isOvertaken = hidden.some(({ index, decision }) => decision !== null && index > same.index);
   if ((same.withdrawn === "no" && !isOvertaken) || !vouchesAgain) return { subjects: signedIn(same), predicate };
 
   // A log takes the same bytes only once, so the new statement needs others.

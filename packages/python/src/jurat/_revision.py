@@ -93,8 +93,8 @@ class Reviser:
         if not same:
             return draft
         # Readers doubt a statement for a later entry that was erased.
-        erased = (each.entry.index for each in self.pasts[0].hidden if each.entry.decision is not None)
-        is_overtaken = any(index > same.index for index in erased)
+        hidden = (each.entry for past in self.pasts[: len(draft.subjects)] for each in past.hidden)
+        is_overtaken = any(each.decision is not None and each.index > same.index for each in hidden)
         if (same.withdrawn == "no" and not is_overtaken) or not self.vouches_again:
             return Draft(subjects_in(same.claim.attestation), draft.predicate)
 
