@@ -2,11 +2,11 @@
 //
 // Usage: node packages/bench/run.js REVISION [--json] [--scale FRACTION]
 
-import { execFileSync, spawn } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import { mkdirSync, symlinkSync } from "node:fs";
-import { createInterface } from "node:readline";
 import { parseArgs } from "node:util";
 import { Council, inProject } from "../page/test/council.js";
+import { startPackage } from "./timed.js";
 
 const ROUNDS = 3;
 /** The number of files or events in one round. */
@@ -21,29 +21,6 @@ const { values, positionals } = parseArgs({
 const [revision] = positionals;
 if (!revision) throw new Error("name the revision to compare with, such as that of the last release");
 const scaled = (count) => Math.ceil(count * Number(values.scale));
-
-/** One process for all rounds, as in a service. It answers each line with the microseconds that one item took. */
-function startClient(language, root, council) {
-  const [program, script] =
-    language === "Python"
-      ? [process.env.JURAT_PYTHON ?? "python3", "timed_client.py"]
-      : [process.execPath, "client.js"];
-  const client = spawn(program, [inProject(`packages/bench/${script}`), root, council.url], {
-    cwd: council.folder,
-    env: { ...process.env, PYTHONPATH: `${root}/packages/python/src` },
-    stdio: ["pipe", "pipe", "inherit"],
-  });
-  const lines = createInterface(client.stdout)[Symbol.asyncIterator]();
-  return {
-    async time(work) {
-      client.stdin.write(`${JSON.stringify([work, scaled(WORK[work]), scaled(FEW)])}\n`);
-      const { value } = await lines.next();
-      if (!value) throw new Error(`the client for ${language} has failed`);
-      return Number(value);
-    },
-    stop: () => client.stdin.end(),
-  };
-}
 
 /** The earlier release gets today's libraries, so that only our code differs. */
 function unpackRelease(root) {
@@ -67,13 +44,15 @@ async function* rowsAt(council, members) {
   const roots = [unpackRelease(council.path("release")), inProject("")];
 
   for (const language of ["Python", "Node.js"]) {
-    const clients = roots.map((root) => startClient(language, root, council));
+    const clients = roots.map((root) => startPackage(language, root, council));
     try {
       for (const work of Object.keys(WORK)) {
         // The releases take turns, so that a busy machine slows both. The first round only warms them up.
         const times = [[], []];
         for (let round = 0; round <= ROUNDS; round += 1) {
-          for (const [at, client] of clients.entries()) times[at].push(await client.time(work));
+          for (const [at, client] of clients.entries()) {
+            times[at].push(await client.time(work, scaled(WORK[work]), scaled(FEW)));
+          }
         }
         const [before, now] = times.map((all) => median(all.slice(1)));
         yield { language, members, work, before_us: before, now_us: now };

@@ -1,4 +1,4 @@
-"""Times the Python package on PYTHONPATH for run.js: ROOT URL. Each line of input names a work."""
+"""Times the Python package on PYTHONPATH for timed.js: ROOT URL. Each line of input names a work."""
 
 import json
 import os
@@ -6,6 +6,7 @@ import sys
 import time
 import uuid
 from collections.abc import Callable
+from pathlib import Path
 from typing import Any
 
 import jurat
@@ -53,9 +54,49 @@ def attest_events(contents: list[object]) -> list[tuple[bytes, bytes]]:
     return attest_all([jurat.AuditEvent(str(uuid.uuid4()), each) for each in contents])
 
 
-# Each has the preparation of its input, and the call to time.
-Work = dict[str, tuple[Callable[[int, int], list[Any]], Callable[[list[Any]], object]]]
+def files_at(path: Path) -> list[Path]:
+    return [file for file in path.iterdir() if file.suffix != ".jurat"] if path.is_dir() else [path]
+
+
+def attest_path(path: Path) -> None:
+    if path.is_dir():
+        jurat.attest_many(files_at(path), key, node, anchor, lambda each: jurat.save_receipt(each.item, each))
+    else:
+        jurat.save_receipt(path, jurat.attest(path, key, node, anchor))
+
+
+def trust_path(path: Path, url: str | None) -> None:
+    if path.is_dir():
+        jurat.trusted_many(((file, f"{file}.jurat") for file in files_at(path)), anchor, attestors=[key.vkey], node=url)
+    else:
+        jurat.trusted(path, f"{path}.jurat", anchor, attestors=[key.vkey], node=url)
+
+
+def find_path(path: Path) -> None:
+    found = jurat.find(path, node, anchor, limit=1000)
+    assert found.complete, f"the list for {path} is incomplete"
+
+
+def withdraw_path(path: Path) -> None:
+    for file in files_at(path):
+        jurat.withdraw_all(file, "staged", key, node, anchor)
+
+
+# The preparation of the input, and the call to time.
+Steps = tuple[Callable[..., list[Any]], Callable[[list[Any]], object]]
+Work = dict[str, Steps]
+
+
+def on_paths(call: Callable[[Path], None]) -> Steps:
+    return lambda paths: list(map(Path, paths)), lambda paths: list(map(call, paths))
+
+
 SINGLE: Work = {
+    "attest paths": on_paths(attest_path),
+    "verify offline paths": on_paths(lambda path: trust_path(path, None)),
+    "verify paths": on_paths(lambda path: trust_path(path, node)),
+    "find paths": on_paths(find_path),
+    "withdraw paths": on_paths(withdraw_path),
     "attest": (lambda count, _: files(count), attest_each),
     "trusted": (lambda count, _: attest_each(files(count)), trust_each),
     "attest events": (lambda _, few: events(few), attest_privately),
@@ -70,9 +111,9 @@ BATCHED: Work = {
 WORK = SINGLE | BATCHED if hasattr(jurat, "attest_many") else SINGLE
 
 for line in sys.stdin:
-    work, count, few = json.loads(line)
+    work, *arguments = json.loads(line)
     prepare, run = WORK[work]
-    given = prepare(count, few)
+    given = prepare(*arguments)
     start = time.process_time()
     run(given)
     print((time.process_time() - start) * 1e6 / len(given), flush=True)

@@ -301,9 +301,12 @@ pub(crate) fn packages_beside(builds: Vec<Step>) -> Vec<Step> {
 
 /// Returns the steps that build the program, and install what the packages in other languages run on.
 pub(crate) fn install_packages() -> Vec<Step> {
+    [vec![build_program()], install_package_dependencies()].concat()
+}
+
+fn install_package_dependencies() -> Vec<Step> {
     let pip = "target/interop/bin/python -m pip install --quiet";
     vec![
-        build_program(),
         step("python", "python3 -m venv target/interop"),
         step("Python package", &format!("{pip} -r packages/python/requirements-dev.txt packages/python")),
         step("npm packages", "npm ci --prefix packages --engine-strict --no-audit --no-fund"),
@@ -317,9 +320,12 @@ pub(crate) fn stories() -> CommandLine {
 
 /// Creates the line for a test that drives the packages for JavaScript and Python.
 fn in_both_packages(test: &str) -> CommandLine {
-    let python = root().join("target/interop/bin/python");
-    with_binary(&format!("node --test packages/{test}.test.js"))
-        .env("JURAT_PYTHON", python.display().to_string())
+    with_python(with_binary(&format!("node --test packages/{test}.test.js")))
+}
+
+/// Names the Python that has the package's dependencies.
+fn with_python(line: CommandLine) -> CommandLine {
+    line.env("JURAT_PYTHON", root().join("target/interop/bin/python").display().to_string())
 }
 
 /// Builds the packages that people install, and checks the monitoring files.
@@ -382,7 +388,7 @@ fn bench(arguments: &[String]) -> Result<Vec<Step>, String> {
         ["--commit"] => {
             // The quick forms of `log` and `trust` leave out the growth of a tree, and the registry's queries.
             let quick = measure(&words(
-                "--quick age attest bulletin clients commands consensus etcd folders gossip photos publish replicated replication",
+                "--quick age attest bulletin clients commands consensus etcd folders gossip interfaces photos publish replicated replication",
             ))?;
             [quick, measure(&words("log trust"))?].concat()
         }
@@ -409,9 +415,17 @@ fn measure(arguments: &[String]) -> Result<Vec<Step>, String> {
     if consensus.is_empty() || !others.is_empty() {
         let (build, program) = build_release(!profiled.is_empty())?;
         let mut line = benchmarks("tests/bench").args(&flags).args(&others);
-        let is_paired = others.is_empty()
-            || others.iter().any(|name| ["age", "attest", "commands", "compare"].contains(&name.as_str()));
-        if is_paired && std::env::var_os("JURAT_OTHER_BIN").is_none() {
+        let runs_any =
+            |names: &[&str]| others.is_empty() || others.iter().any(|name| names.contains(&name.as_str()));
+        if runs_any(&["interfaces"]) {
+            steps.extend(install_package_dependencies());
+            steps.push(step("example", "cargo build --release --package jurat --example calls"));
+            let calls = target_dir().join("release/examples/calls");
+            line = with_python(line).env("JURAT_CALLS", calls.display().to_string());
+        }
+        if runs_any(&["age", "attest", "commands", "compare"])
+            && std::env::var_os("JURAT_OTHER_BIN").is_none()
+        {
             let (build, release) = releases::build_as_shipped();
             steps.extend(build);
             line = line.env("JURAT_OTHER_BIN", release);

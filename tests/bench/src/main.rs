@@ -15,10 +15,12 @@ mod etcd;
 mod folders;
 mod gossip;
 mod http;
+mod interfaces;
 mod limits;
 mod log;
 mod photos;
 mod plot;
+mod printed;
 mod publish;
 mod replicated;
 mod replication;
@@ -33,7 +35,7 @@ use report::Report;
 
 type Bench = (&'static str, &'static str, fn(&mut Report) -> Result<(), String>);
 
-const BENCHES: [Bench; 16] = [
+const BENCHES: [Bench; 17] = [
     (
         "age",
         "downloads, proofs and queries in an old log with a large registry, beside the last release",
@@ -66,6 +68,11 @@ const BENCHES: [Bench; 16] = [
         "gossip",
         "spreading in the simulator, finding out in what two sets differ beside negentropy, following a log beside raw SHA-256",
         gossip::run,
+    ),
+    (
+        "interfaces",
+        "each feature through the command, the libraries, HTTP and the pages, beside its unavoidable steps",
+        interfaces::run,
     ),
     (
         "log",
