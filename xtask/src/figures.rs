@@ -17,6 +17,7 @@ pub(crate) const PAGES: [&str; 3] = ["README.md", "docs/benchmarks.md", "docs/pl
 pub(crate) const MEASURED: &str = "tests/bench/target/figures";
 const SPEED: &str = "tests/bench/records/speed.tsv";
 const LONG_LOG: &str = "tests/bench/records/long-log.tsv";
+const INTERFACES: &str = "tests/bench/records/interfaces.tsv";
 
 /// The tables by their names, filled in from the records.
 pub(crate) struct Tables(BTreeMap<String, String>);
@@ -24,7 +25,8 @@ pub(crate) struct Tables(BTreeMap<String, String>);
 impl Tables {
     /// Fills in the templates. `read` returns a file of the checkout.
     pub(crate) fn read(read: impl Fn(&str) -> Result<String, String>) -> Result<Self, String> {
-        let records = [Record::parse(&read(SPEED)?)?, Record::parse(&read(LONG_LOG)?)?];
+        let record = |path| Record::parse(&read(path)?);
+        let records = [record(SPEED)?, record(LONG_LOG)?, record(INTERFACES)?];
         let mut tables = BTreeMap::new();
         for section in read(TEMPLATES)?.split("\n## ").skip(1) {
             let (name, template) = section.split_once('\n').unwrap_or((section, ""));
@@ -75,7 +77,11 @@ pub(crate) fn run(arguments: &[String]) -> Result<bool, String> {
         [] => {}
         [word] if word == "--measured" => {
             let text = measured()?;
-            let path = if Record::parse(&text)?.has("scale") { LONG_LOG } else { SPEED };
+            let path = match Record::parse(&text)? {
+                record if record.has("scale") => LONG_LOG,
+                record if record.has("interfaces") => INTERFACES,
+                _ => SPEED,
+            };
             files.insert(path, text);
             if path == SPEED {
                 files.insert("docs/log-growth.svg", read(&format!("{MEASURED}/log-growth.svg"))?);
@@ -119,6 +125,7 @@ mod tests {
                 SPEED => "revision\tabc\nmachine\tone\nattest\tsingle: rate\t13388.9\t/s\t1.114\tthe limit\n"
                     .into(),
                 LONG_LOG => "revision\tdef\nmachine\ttwo\nscale\tstart\t7.66\ts\t\t\n".into(),
+                INTERFACES => String::new(),
                 _ => format!("# Tables\n\n## rates\n\n{template}\n"),
             })
         })

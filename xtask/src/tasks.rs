@@ -388,13 +388,13 @@ fn bench(arguments: &[String]) -> Result<Vec<Step>, String> {
         ["--commit"] => {
             // The quick forms of `log` and `trust` leave out the growth of a tree, and the registry's queries.
             let quick = measure(&words(
-                "--quick age attest bulletin clients commands consensus etcd folders gossip interfaces photos publish replicated replication",
+                "--quick age attest bulletin clients commands consensus etcd folders gossip photos publish replicated replication",
             ))?;
             [quick, measure(&words("log trust"))?].concat()
         }
-        ["--commit", "scale"] => measure(&words("scale"))?,
+        ["--commit", name @ ("interfaces" | "scale")] => measure(&words(name))?,
         ref others if others.contains(&"--commit") => {
-            return Err("a record has all benchmarks or only `scale`, of the ordinary build".into());
+            return Err("a record has `interfaces`, `scale` or all others, of the ordinary build".into());
         }
         _ => return measure(arguments),
     };

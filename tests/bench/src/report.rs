@@ -6,7 +6,11 @@
 use std::{fs, path::PathBuf, process::Command};
 
 /// The committed records. `cargo xtask bench --commit` replaces them.
-const RECORDS: [&str; 2] = [include_str!("../records/speed.tsv"), include_str!("../records/long-log.tsv")];
+const RECORDS: [&str; 3] = [
+    include_str!("../records/speed.tsv"),
+    include_str!("../records/interfaces.tsv"),
+    include_str!("../records/long-log.tsv"),
+];
 
 /// The figures of one benchmark.
 pub struct Report {

@@ -38,6 +38,7 @@ mod tests {
             let repository = Repository::of([
                 ("tests/bench/records/speed.tsv", "attest\trate\t13389\t/s\t\t\n"),
                 ("tests/bench/records/long-log.tsv", ""),
+                ("tests/bench/records/interfaces.tsv", ""),
                 (TEMPLATES, "\n## rate\n{attest: rate}/s\n"),
                 ("README.md", &format!("<!-- figures: rate -->\n{figure}\n")),
             ]);
