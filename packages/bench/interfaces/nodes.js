@@ -2,6 +2,7 @@
 
 import { readdirSync, readFileSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
+import { logSize, sizeOf } from "./requests.js";
 
 const read = (path) => {
   try {
@@ -19,12 +20,10 @@ function nanosByThread({ nodes }) {
   return new Map(threads.map((thread) => [thread, Number(read(`${thread}/schedstat`).split(" ")[0])]));
 }
 
-const sizeOf = (checkpoint) => Number(checkpoint.split("\n")[1] ?? 0);
-
 /** A solo log stores its entries seconds after their receipts. */
 async function untilStored(council) {
   if (council.nodes.length > 1) return;
-  const size = sizeOf(await (await fetch(`${council.url}/checkpoint`)).text());
+  const size = await logSize(council);
   while (sizeOf(read(council.path("council/data/log/checkpoint"))) < size) await pause(20);
 }
 

@@ -3,6 +3,7 @@
 import { randomBytes } from "node:crypto";
 import { unzip } from "../../stories/packed-page.js";
 import { copyOf, LARGE_PHOTO, megapixels, photo, SMALL_PHOTO } from "./photos.js";
+import { logSize, submit } from "./requests.js";
 
 /** Number of calls with a small input. */
 const REPEATS = 100;
@@ -11,6 +12,7 @@ const FOLDER = { label: "500 files", files: 500, bytes: 1e3, repeats: 1 };
 const LARGE_FILE = { label: "100 MB", files: 1, bytes: 1e8, repeats: 1 };
 /** The approximate size of an entry. */
 const ENTRY_MEGABYTES = 400 / 1e6;
+const REQUEST_ENTRIES = 2000;
 
 let names = 0;
 const newName = () => `input-${++names}`;
@@ -55,12 +57,13 @@ export function fileRows(council, costs) {
     }
     return paths;
   }
-  /** Has another key log statements about the digests. */
-  function logByStranger(digests) {
+  async function fillLog(entries) {
     const key = newName();
     council.makeKey(key, key);
-    write(council, digests.map((digest, at) => `${digest}  ${at}\n`).join(""), `${key}.sums`);
-    council.submit(`attest --checksums ${key}.sums --key ${key}.key -o ${key}-receipts`);
+    for (let left = entries - (await logSize(council)); left > 0; left -= REQUEST_ENTRIES) {
+      const digests = many(Math.min(left, REQUEST_ENTRIES), () => `sha256:${randomBytes(32).toString("hex")}`);
+      await submit(council, `${key}.key`, digests);
+    }
   }
 
   const hashing = ({ files, bytes }) => files * (read + (hashMegabyte * bytes) / 1e6);
@@ -95,8 +98,7 @@ export function fileRows(council, costs) {
       const key = newName();
       council.makeKey(key, key);
       council.submit(`attest ${fresh(FILE, 1)} --key ${key}.key`);
-      const size = Number((await (await fetch(`${council.url}/checkpoint`)).text()).split("\n")[1]);
-      logByStranger(many(entries - size, () => randomBytes(32).toString("hex")));
+      await fillLog(entries);
       return many(count, () => `${key}.pub`);
     }
     return reading("watch", { label: `${entries} entries`, repeats }, fill, {
