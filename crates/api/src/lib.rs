@@ -5,6 +5,7 @@
 pub mod bulletin_json;
 mod collusion;
 pub mod counts;
+pub mod evidence;
 mod forecast;
 pub mod log_json;
 pub mod message_json;

@@ -5,6 +5,7 @@ mod copying;
 pub(crate) mod cors;
 pub(crate) mod council;
 mod download;
+pub(crate) mod evidence;
 pub(crate) mod hidden;
 pub(crate) mod intake;
 pub(crate) mod metrics;
@@ -66,6 +67,7 @@ fn routes() -> Vec<(&'static str, MethodRouter<Arc<Shared>>)> {
         ("/witness/{origin}/checkpoint", get(witness::checkpoint)),
         ("/api/v1/attestations", get(search::find).post(attestations::submit)),
         ("/api/v1/receipts/{leaf_hash}", get(attestations::receipt)),
+        ("/api/v1/evidence", get(evidence::get::<Shared>)),
         ("/api/v1/redactions", get(hidden::list)),
         ("/api/v1/photos", get(photos::rows)),
         ("/api/v1/photos/findings", get(photos::findings)),

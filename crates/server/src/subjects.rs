@@ -38,47 +38,74 @@ pub enum NoProof {
 /// Proves everything that the log has about the file with this digest. The proof is against the certified
 /// checkpoint of the given size, or against the latest one.
 pub fn prove(reader: &LogReader, sha256: &Digest, size: Option<TreeSize>) -> Result<ProvenSubject, NoProof> {
-    prove_within(reader, sha256, size, u64::MAX, &|| true)?
+    Prover::at(reader, size)?
+        .prove(sha256, u64::MAX, &|| true)?
         .ok_or_else(|| NoProof::Damaged("its subject map has no end".into()))
 }
 
-/// Like [`prove`], but returns `None` if that takes more work than hashing `rows` rows of the subject map, or
-/// once `is_wanted` returns false.
-pub(crate) fn prove_within(
-    reader: &LogReader,
-    sha256: &Digest,
-    size: Option<TreeSize>,
-    rows: u64,
-    is_wanted: &dyn Fn() -> bool,
-) -> Result<Option<ProvenSubject>, NoProof> {
-    let is_named = size.is_some();
-    let (size, note) = certified(reader, size)?;
-    let damaged = |error: &dyn std::fmt::Display| NoProof::Damaged(format!("checkpoint of {size}: {error}"));
-    let note = Note::parse(note.as_bytes()).map_err(|error| damaged(&error))?;
-    let checkpoint = Checkpoint::parse(note.text()).map_err(|error| damaged(&error))?;
-    let root = match SubjectRoot::of(&checkpoint) {
-        Err(SubjectProofError::NoRoot) => return Err(NoProof::NotCommitted(size)),
-        root => root.map_err(|error| damaged(&error))?,
-    };
-    let stamp = BatchStamp::of(&checkpoint).map_err(|error| damaged(&error))?;
+/// The subject map under one certified checkpoint.
+pub(crate) struct Prover {
+    reader: LogReader,
+    size: TreeSize,
+    note: Note,
+    root: SubjectRoot,
+    batch_time: Option<String>,
+    /// A client that names a size usually comes back with more files.
+    is_named: bool,
+}
 
-    // A client that names a size usually comes back with more files.
-    if is_named && !reader.prepare_subject_proofs(size, rows, is_wanted)? {
-        return Ok(None);
+impl Prover {
+    /// Takes the checkpoint of the given size, or the latest one.
+    pub(crate) fn at(reader: &LogReader, size: Option<TreeSize>) -> Result<Self, NoProof> {
+        let is_named = size.is_some();
+        let (size, note) = certified(reader, size)?;
+        let note = Note::parse(note.as_bytes()).map_err(|error| damaged(size, &error))?;
+        let checkpoint = Checkpoint::parse(note.text()).map_err(|error| damaged(size, &error))?;
+        let root = match SubjectRoot::of(&checkpoint) {
+            Err(SubjectProofError::NoRoot) => return Err(NoProof::NotCommitted(size)),
+            root => root.map_err(|error| damaged(size, &error))?,
+        };
+        let stamp = BatchStamp::of(&checkpoint).map_err(|error| damaged(size, &error))?;
+        let batch_time = stamp.map(|stamp| rfc3339(stamp.time.0));
+        Ok(Self { reader: reader.clone(), size, note, root, batch_time, is_named })
     }
-    let Some(proof) = reader.subject_proof_within(sha256, size, rows, is_wanted)? else { return Ok(None) };
-    let entries = proof.verify(&root).map_err(|error| damaged(&error))?;
-    Ok(Some(ProvenSubject {
-        sha256: sha256.to_string(),
-        log_size: size.value(),
-        batch_time: stamp.map(|stamp| rfc3339(stamp.time.0)),
-        first_index: entries.map(|entries| entries.first.value()),
-        entries: entries.map_or(0, |entries| entries.count),
-        proof: proof.with_checkpoint(&note).to_string(),
-        last: None,
-        registry: None,
-        before: Vec::new(),
-    }))
+
+    pub(crate) const fn size(&self) -> TreeSize {
+        self.size
+    }
+
+    /// Returns `None` if the proof takes more work than hashing `rows` rows of the subject map, or once `is_wanted`
+    /// returns false.
+    pub(crate) fn prove(
+        &self,
+        sha256: &Digest,
+        rows: u64,
+        is_wanted: &dyn Fn() -> bool,
+    ) -> Result<Option<ProvenSubject>, NoProof> {
+        let Self { reader, size, .. } = self;
+        if self.is_named && !reader.prepare_subject_proofs(*size, rows, is_wanted)? {
+            return Ok(None);
+        }
+        let Some(proof) = reader.subject_proof_within(sha256, *size, rows, is_wanted)? else {
+            return Ok(None);
+        };
+        let entries = proof.verify(&self.root).map_err(|error| damaged(*size, &error))?;
+        Ok(Some(ProvenSubject {
+            sha256: sha256.to_string(),
+            log_size: size.value(),
+            batch_time: self.batch_time.clone(),
+            first_index: entries.map(|entries| entries.first.value()),
+            entries: entries.map_or(0, |entries| entries.count),
+            proof: proof.with_checkpoint(&self.note).to_string(),
+            last: None,
+            registry: None,
+            before: Vec::new(),
+        }))
+    }
+}
+
+fn damaged(size: TreeSize, error: &dyn std::fmt::Display) -> NoProof {
+    NoProof::Damaged(format!("checkpoint of {size}: {error}"))
 }
 
 fn certified(reader: &LogReader, size: Option<TreeSize>) -> Result<(TreeSize, std::sync::Arc<str>), NoProof> {

@@ -12,6 +12,8 @@ use axum::{
 };
 use jurat_api::counts;
 use jurat_content::PageSettings;
+use jurat_council::CouncilHistory;
+use jurat_engine::Receipts;
 use jurat_crypto::Digest;
 use jurat_engine::DiskSpace;
 use jurat_http::{
@@ -24,7 +26,9 @@ use prometheus_client::{collector::Collector, encoding::DescriptorEncoder};
 use crate::{
     follower::Following,
     http::{
-        LogView, VisitorFilter, attestations, council, hidden, intake::Intake, metrics,
+        LogView, VisitorFilter, attestations, council,
+ evidence::{self, HasEvidence},
+ hidden, intake::Intake, metrics,
         mirror_metrics::MirrorMetrics, mirrors, operations, pages, photos, publish_metrics::PublishMetrics,
         read, records, search, subjects, tiles, witness, writers,
     },
@@ -56,6 +60,16 @@ impl FromRef<Arc<Following>> for NodeWitness {
     }
 }
 
+impl HasEvidence for Following {
+    fn history(&self) -> Option<Arc<CouncilHistory>> {
+        self.rules.history()
+    }
+
+    fn receipts(&self) -> &Receipts {
+        &self.receipts
+    }
+}
+
 /// Creates the router of a follower. `openapi.json` describes its routes together with those of a member.
 pub(crate) fn router(following: &Arc<Following>, visitors: &Arc<VisitorFilter>) -> Router {
     let router = Router::new()
@@ -73,6 +87,7 @@ pub(crate) fn router(following: &Arc<Following>, visitors: &Arc<VisitorFilter>) 
         .route("/witness/{origin}/checkpoint", get(witness::checkpoint))
         .route("/api/v1/attestations", get(search::find).post(attestations::submit))
         .route("/api/v1/receipts/{leaf_hash}", get(receipt))
+        .route("/api/v1/evidence", get(evidence::get::<Following>))
         .route("/api/v1/redactions", get(hidden::list))
         .route("/api/v1/photos", get(photos::rows))
         .route("/api/v1/photos/findings", get(photos::findings))

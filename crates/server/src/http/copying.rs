@@ -13,13 +13,14 @@ use jurat_http::Problem;
 use super::state::Shared;
 
 /// Beginnings of the routes whose answers depend on the end of the log.
-const NEED_WHOLE_LOG: [&str; 15] = [
+const NEED_WHOLE_LOG: [&str; 16] = [
     "/checkpoint",
     "/plain-checkpoint",
     "/records",
     "/consistency-proof",
     "/api/v1/attestations",
     "/api/v1/receipts",
+    "/api/v1/evidence",
     "/api/v1/redactions",
     "/api/v1/photos",
     "/photos",

@@ -180,7 +180,7 @@ fn brief<T: Serialize>(answer: T) -> Response {
     ([(header::CACHE_CONTROL, BRIEF)], Json(answer)).into_response()
 }
 
-fn wrong_query(error: &QueryRejection) -> Problem {
+pub(super) fn wrong_query(error: &QueryRejection) -> Problem {
     Problem::new(StatusCode::BAD_REQUEST, "wrong query", error.body_text())
 }
 
@@ -189,7 +189,7 @@ fn wrong(field: &str, detail: String) -> Problem {
 }
 
 /// Parses a field whose values are separated by commas.
-fn list<T: FromStr<Err: Display>>(field: &str, text: Option<&str>, limit: usize) -> Result<Vec<T>, Problem> {
+pub(super) fn list<T: FromStr<Err: Display>>(field: &str, text: Option<&str>, limit: usize) -> Result<Vec<T>, Problem> {
     let Some(text) = text else { return Ok(Vec::new()) };
     if text.split(',').count() > limit {
         return Err(wrong(field, format!("{field} has at most {limit} values")));

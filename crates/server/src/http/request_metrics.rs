@@ -14,10 +14,11 @@ use super::cors::AllowReads;
 
 /// Prefixes of the timed paths. Anybody may read the metrics, so those must not show that a source wrote or fetched
 /// an answer.
-const TIMED: [&str; 9] = [
+const TIMED: [&str; 10] = [
     "/api/v1/attestations",
     "/api/v1/operations",
     "/api/v1/receipts",
+    "/api/v1/evidence",
     "/api/v1/subjects",
     "/api/v1/federations",
     "/api/v1/proposals",

@@ -11,7 +11,7 @@ use jurat_http::{Lane, Problem, Reads};
 use jurat_log::TreeSize;
 
 use super::state::LogView;
-use crate::subjects::{NoProof, prove_within};
+use crate::subjects::{NoProof, Prover};
 
 /// The lanes in which a proof is tried, each with its maximum work in rows of the subject map. A proof takes between
 /// microseconds and minutes, and in this way cheap ones never wait for costly ones.
@@ -36,8 +36,8 @@ pub(crate) async fn proof(
         }
         let (seat, log) = (reads.seat(lane)?, log.clone());
         let attempt = seat.run(move |is_wanted| {
-            let proven =
-                prove_within(&log.reader, &sha256, size, rows, is_wanted).map_err(|error| problem(&error))?;
+            let proven = Prover::at(&log.reader, size).and_then(|it| it.prove(&sha256, rows, is_wanted));
+            let proven = proven.map_err(|error| problem(&error))?;
             proven.map_or(Ok(None), |proven| log.with_standing(&sha256, proven, rows))
         });
         if let Some(proven) = attempt.await? {
@@ -47,7 +47,7 @@ pub(crate) async fn proof(
     Err(Problem::internal(&"the subject map has no end"))
 }
 
-fn problem(error: &NoProof) -> Problem {
+pub(super) fn problem(error: &NoProof) -> Problem {
     match error {
         NoProof::Log(_) | NoProof::Damaged(_) => Problem::internal(error),
         _ => Problem::new(StatusCode::NOT_FOUND, "no such proof", error.to_string()),

@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use super::{brief, for_simple_peers, list, selection::PublicEntries, wrong_query};
 use crate::{
     http::LogView,
-    subjects::{NoProof, prove_within},
+    subjects::{NoProof, Prover},
 };
 
 /// Maximum number of entries in a request. This many of the largest fit into a page.
@@ -159,7 +159,7 @@ fn checkpoint_before(reader: &LogReader, index: LeafIndex) -> Result<Option<Stri
 }
 
 fn prove_subject(log: &LogView, digest: &Digest, size: TreeSize) -> Result<Option<ListedSubject>, Problem> {
-    let proven = match prove_within(&log.reader, digest, Some(size), MAX_ROWS, &|| true) {
+    let proven = match Prover::at(&log.reader, Some(size)).and_then(|it| it.prove(digest, MAX_ROWS, &|| true)) {
         Ok(Some(proven)) => proven,
         Ok(None) | Err(NoProof::NotCommitted(_)) => return Ok(None),
         Err(error) => return Err(Problem::internal(&error)),
