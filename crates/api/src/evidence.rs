@@ -6,7 +6,9 @@
 use std::fmt::{Display, Write as _};
 
 use jurat_crypto::Digest;
-use jurat_log::{Checkpoint, InclusionProof, LeafIndex, TILE_WIDTH, TileCoord, TileKind, TreeSize, leaf_hash};
+use jurat_log::{
+    Checkpoint, InclusionProof, LeafIndex, TILE_WIDTH, TileCoord, TileKind, TreeSize, leaf_hash,
+};
 
 /// The path of the council's history.
 pub const COUNCIL_PATH: &str = "api/v1/council";
@@ -36,6 +38,8 @@ pub struct EvidenceQuery {
     pub size: Option<u64>,
     /// True if the latest checkpoint must be the one that outside witnesses have cosigned.
     pub witnessed: bool,
+    /// True if the reader needs no dates, and so no receipts beyond those that it names.
+    pub undated: bool,
 }
 
 impl EvidenceQuery {
@@ -61,6 +65,7 @@ impl EvidenceQuery {
             field("council", self.council.as_slice()),
             field("size", self.size.as_slice()),
             self.witnessed.then(|| "witnessed".into()),
+            self.undated.then(|| "undated".into()),
         ];
         format!("{}?{}", Self::PATH, Vec::from_iter(fields.into_iter().flatten()).join("&"))
     }
@@ -126,13 +131,19 @@ pub fn proven_entry<'a>(body: &'a [u8], index: u64, checkpoint: &Checkpoint) -> 
     let (hashes, entry) = rest.split_at_checked(usize::from(*count) * size_of::<Digest>())?;
     let hashes = hashes.as_chunks().0.iter().map(|hash| Digest::from_bytes(*hash)).collect();
     let proof = InclusionProof::new(hashes).ok()?;
-    proof.verify(LeafIndex::new(index).ok()?, checkpoint.size(), &leaf_hash(entry), checkpoint.root()).ok()?;
+    proof
+        .verify(LeafIndex::new(index).ok()?, checkpoint.size(), &leaf_hash(entry), checkpoint.root())
+        .ok()?;
     Some(entry)
 }
 
 /// Returns the tiles of hashes between a leaf's position and the root. They also give the root of the tree that ends there.
 pub fn tiles_above(leaf: u64, size: TreeSize) -> impl Iterator<Item = TileCoord> {
     (0..7).filter_map(move |level: u8| {
-        TileCoord::in_tree(TileKind::Hashes(level), leaf / (TILE_WIDTH as u64).pow(u32::from(level) + 1), size)
+        TileCoord::in_tree(
+            TileKind::Hashes(level),
+            leaf / (TILE_WIDTH as u64).pow(u32::from(level) + 1),
+            size,
+        )
     })
 }

@@ -131,7 +131,8 @@ impl Attester {
 
         let is_routine = claim.is_routine && claim.vouches_in_public();
         let council = if is_routine { self.council.for_routine_call() } else { self.council.for_one_call() };
-        let log = council.check(Some(&self.signer))?;
+        let needs = if claim.vouches_in_public() { Reader::needs_about(&attestation) } else { Vec::new() };
+        let log = council.check_expecting(Some(&self.signer), &needs)?;
         // An empty log can't be opened, and has no earlier statement.
         if claim.vouches_in_public() && log.had(0) {
             let reader = Reader::about(&council, &attestation);

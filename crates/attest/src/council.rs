@@ -15,6 +15,7 @@ use jurat_log::Attestation;
 use jurat_trust::Revoker;
 use jurat_verify::{
     Location,
+    rules::Need,
     source::{Candidate, View},
 };
 
@@ -103,7 +104,18 @@ impl Council {
 
     /// Checks that the log is the right one for the anchor and the signer, before anything becomes public.
     pub fn check(&self, signer: Option<&Signer>) -> Result<CheckedLog, Failure> {
-        let log = CheckedLog::open(self.location.clone(), self.view()?)?;
+        self.check_expecting(signer, &[])
+    }
+
+    /// Like [`check`](Self::check), for a writer who is about to ask these questions. The first node gets them at once.
+    pub(crate) fn check_expecting(
+        &self,
+        signer: Option<&Signer>,
+        needs: &[Need],
+    ) -> Result<CheckedLog, Failure> {
+        let anchor = self.anchor().clone();
+        let view = self.location.view_expecting(anchor.as_ref(), needs)?;
+        let log = CheckedLog::open(self.location.clone(), view)?;
         if let Some(signer) = signer.filter(|signer| signer.is_restricted()) {
             signer.check_network(log.history()?.genesis().network())?;
         }

@@ -23,15 +23,16 @@ impl Attester {
     pub fn readers_see(&self, files: &[Digest]) -> Result<Vec<(Digest, Verdict)>, Failure> {
         let council = self.council.for_one_call();
         let own = self.signer.vkey()?;
-        let view = council.view()?;
+        let mut needs = Vec::from_iter(files.iter().copied().map(Need::Dated));
+        needs.push(Need::Key(own.key().into()));
+        needs.extend(council.recent.needs_of_verdicts(files));
+        let view = council.location.view_expecting(council.pinned().as_ref(), &needs)?;
         let anchor = match view.anchor()? {
             Some(anchor) => anchor.clone(),
             None => Anchor::from(view.first().history()?),
         };
 
         // The verifier gets the same view, and so finds these responses in its cache.
-        let mut needs = vec![Need::Key(own.key().into())];
-        needs.extend(council.recent.needs_of_verdicts(files));
         let reader = Reader::new(&council, council.location.view(Some(&anchor))).expecting(needs.clone());
         let federation_at = |log: &NodeLog| {
             log.lookup.prefetch(needs.iter().copied());

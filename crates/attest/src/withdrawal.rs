@@ -181,7 +181,7 @@ impl Attester {
     ) -> Result<Withdrawal<'_>, Failure> {
         let own = self.signer.vkey()?;
         let council = self.council.for_one_call();
-        let log = council.check(Some(&self.signer))?;
+        let log = council.check_expecting(Some(&self.signer), needs)?;
         // Another node may prove a whole list, but would come to the same refusal.
         let is_final = |chosen: &Result<Choice, Failure>| match chosen {
             Ok(choice) => !choice.warnings.iter().any(Warning::is_gap),

@@ -129,8 +129,7 @@ pub fn main() -> ExitCode {
     jurat_os::waits::observe(files::attest::interruption::tell_wait);
     let context = &context;
     let output = Output::new(arguments.json);
-    let checked = context.check_federation().and_then(|()| context.check_nodes());
-    let outcome = checked.and_then(|()| match &arguments.command {
+    let run = || match &arguments.command {
         Command::Use(arguments) => files::r#use::run(context, arguments, output),
         Command::Demo(arguments) => node::demo::run(arguments, output),
         Command::Keygen(arguments) => files::keygen::run(arguments, output),
@@ -170,7 +169,8 @@ pub fn main() -> ExitCode {
             Ok(())
         }
         Command::Manual(arguments) => program::manual::run(arguments, output),
-    });
+    };
+    let outcome = context.check_federation().and_then(|()| context.with_checked_nodes(run));
     context.save_memories();
     let outcome = match (outcome, output.written()) {
         (Err(failure), Err(unwritten)) => {

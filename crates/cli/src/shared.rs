@@ -1,6 +1,7 @@
 //! Code that several groups of commands use. It imports no command, as `cargo xtask tidy` checks.
 
 pub(crate) mod advice;
+pub(crate) mod asked_nodes;
 pub(crate) mod change_file;
 pub(crate) mod client;
 pub(crate) mod confirmation;

@@ -92,7 +92,8 @@ impl Pack {
     ///
     /// If the verifier has a [log](Verifier::with_log), that brings the verdicts up to date.
     pub fn verdicts(&self) -> Vec<Verdict> {
-        self.verifier.with_open_log(|_, confirm| verdicts::of(self).into_iter().map(confirm).collect())
+        self.verifier
+            .with_open_log(Vec::new(), |verifier, log| verifier.confirm_if_asked(verdicts::of(self), log))
     }
 }
 

@@ -30,7 +30,7 @@ pub use self::{
 
 use std::sync::Arc;
 
-use crate::{Anchor, Failure};
+use crate::{Anchor, Failure, rules::Need};
 
 /// Maximum size of a node's answer to a question, in bytes.
 const MAX_ANSWER_BYTES: usize = 256 << 20;
@@ -57,7 +57,7 @@ pub trait Source: Send + Sync + 'static {
     }
 
     /// Returns the view of the nodes behind this source. Only a source that wraps a `Location` needs to pass this on.
-    fn polled_view(&self, _anchor: Option<&Anchor>) -> Option<Result<View, Failure>> {
+    fn polled_view(&self, _anchor: Option<&Anchor>, _needs: &[Need]) -> Option<Result<View, Failure>> {
         None
     }
 }

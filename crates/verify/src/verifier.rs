@@ -1,6 +1,6 @@
 //! A reader's choice of council, signers and log.
 
-use std::path::Path;
+use std::{convert::Infallible, path::Path};
 
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_trust::FederationId;
@@ -8,6 +8,7 @@ use jurat_trust::FederationId;
 use crate::{
     Anchor, Verdict,
     rules::{
+        Need,
         criteria::Criteria,
         saved::{is_receipt, restore_signed},
     },
@@ -22,12 +23,14 @@ use crate::{
 pub struct Verifier {
     pub(crate) criteria: Criteria,
     pub(crate) log: Option<GivenLog>,
+    /// The first questions about a file, which go with the poll of its log.
+    pub(crate) expected: Vec<Need>,
 }
 
 impl Verifier {
     /// Creates a verifier that trusts no signer yet, so that no file is [trusted](crate::Outcome::Trusted).
     pub fn new(anchor: Anchor) -> Self {
-        Self { criteria: Criteria::new(anchor), log: None }
+        Self { criteria: Criteria::new(anchor), log: None, expected: Vec::new() }
     }
 
     /// Trusts one more key. To get it from its text, parse a [`Vkey`](crate::Vkey) and take its `key()`.
@@ -94,13 +97,11 @@ impl Verifier {
     pub fn verify_digest(&self, name: &str, digest: &Digest, receipt: &[u8]) -> Verdict {
         let file = Path::new(name);
         let receipt = restore_signed(receipt.into(), is_receipt);
-        self.with_open_log(|verifier, confirm| {
-            let judged = verifier.criteria.judge_bytes(file, &receipt, digest);
-            confirm(verifier.criteria.conclude(
-                file,
-                Some(*digest),
-                vec![verifier.criteria.assess(file, file, judged, None)],
-            ))
-        })
+        let judge = |Self { criteria, .. }: &Self| {
+            let judged = criteria.judge_bytes(file, &receipt, digest);
+            Ok(criteria.conclude(file, Some(*digest), vec![criteria.assess(file, file, judged, None)]))
+        };
+        let Ok(verdict) = self.judge_with_log::<Infallible>(judge);
+        verdict
     }
 }

@@ -19,11 +19,11 @@ use super::{
 use crate::first_use::typing_on_terminal;
 
 /// Load can split a wave or age a view, but never saves a request. So the best of a few runs counts.
-const RUNS: u64 = 4;
+pub(super) const RUNS: u64 = 4;
 
 impl Scene {
     /// Starts a meter for the user `metered`, which is more patient in each later run.
-    fn meter(&self, run: u64) -> Meter {
+    pub(super) fn meter(&self, run: u64) -> Meter {
         let meter =
             Meter::start(([127, 0, 0, 1], self.port(FOUNDER)).into(), Duration::from_millis(100 * run))
                 .unwrap();
@@ -33,7 +33,7 @@ impl Scene {
     }
 
     /// Runs commands behind a meter.
-    fn traffic<const N: usize>(&self, run: u64, lines: [&str; N]) -> [Traffic; N] {
+    pub(super) fn traffic<const N: usize>(&self, run: u64, lines: [&str; N]) -> [Traffic; N] {
         let meter = self.meter(run);
         lines.map(|line| {
             self.run("metered", line).success();
@@ -42,7 +42,7 @@ impl Scene {
     }
 
     /// Logs a statement about each file, by the key with a name.
-    fn log_all(&self, statements: impl Iterator<Item = (String, String)>) {
+    pub(super) fn log_all(&self, statements: impl Iterator<Item = (String, String)>) {
         let body: String =
             statements.map(|(key, file)| Attestor::named(&key).attest(&file).to_envelope() + "\n").collect();
         let response = self.http(FOUNDER).post(
@@ -53,7 +53,7 @@ impl Scene {
         assert_eq!(response.unwrap().text().matches("tlog-proof").count(), body.lines().count());
     }
 
-    fn folder(&self, name: &str, files: usize) {
+    pub(super) fn folder(&self, name: &str, files: usize) {
         fs::create_dir(self.dir.path().join(name)).unwrap();
         for file in (0..files).map(|number| format!("{name}/{number}")) {
             fs::write(self.dir.path().join(&file), &file).unwrap();
@@ -84,13 +84,13 @@ fn commands_repeat_no_request_and_send_independent_ones_together() {
             "attest photo --caption better",
             "withdraw photo --reason staged",
         ];
-        scene.traffic(run, lines).iter().zip([3, 6, 5, 6]).all(|(traffic, most)| is_within(traffic, most))
+        scene.traffic(run, lines).iter().zip([2, 1, 2, 2]).all(|(traffic, most)| is_within(traffic, most))
     }));
 
     scene.attest("desk", "famous").success();
-    scene.log_all((0..64).map(|number| (format!("stranger-{number}"), "famous".into())));
+    scene.log_all((0..1000).map(|number| (format!("stranger-{number}"), "famous".into())));
     let line = "verify famous --online --strict --federation fed:lab";
-    assert!((1..=RUNS).any(|run| is_within(&scene.traffic(run, [line])[0], 6 + 64 / 8)));
+    assert!((1..=RUNS).any(|run| is_within(&scene.traffic(run, [line])[0], 3)));
 
     for (name, files, bundles) in [("few", 20, 0), ("many", 100, 3)] {
         scene.folder(name, files);
@@ -111,9 +111,9 @@ fn is_within_limits_on_a_terminal(scene: &Scene, run: u64) -> bool {
     fs::write(scene.dir.path().join("shown"), format!("shown {run}")).unwrap();
     let meter = scene.meter(run);
     [
-        ("attest shown --caption first", 3, "receipt"),
-        ("attest shown --caption better", 8, r#"readers now see: trusted, "better", which replaced "first""#),
-        ("withdraw shown --reason staged", 9, r#"readers now see: withdrawn, "staged""#),
+        ("attest shown --caption first", 2, "receipt"),
+        ("attest shown --caption better", 3, r#"readers now see: trusted, "better", which replaced "first""#),
+        ("withdraw shown --reason staged", 3, r#"readers now see: withdrawn, "staged""#),
     ]
     .into_iter()
     .all(|(line, round_trips, words)| {

@@ -7,7 +7,13 @@ use std::{
     thread,
 };
 
+use jurat_api::evidence::{parts, write_part};
 use jurat_tests::Http;
+
+const CERTIFIED: &str = "/checkpoint?certified";
+const EVIDENCE: &str = "/api/v1/evidence";
+/// The path under which a conduct sees an entry that is sent singly.
+const ENTRY: &str = "/tile/entries/";
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Conduct {
@@ -42,6 +48,8 @@ pub(super) enum Conduct {
     Hiding,
     /// It gives this response, from the status on, to the requests that contain the first text.
     Responding(&'static str, &'static str),
+    /// It rewrites each response with evidence.
+    Editing(fn(&[u8]) -> Vec<u8>),
 }
 
 pub(super) struct Front {
@@ -98,56 +106,126 @@ fn serve(
     let field = |name: &str| head.iter().find_map(|line| line.strip_prefix(name));
     let mut body = vec![0; field("content-length: ").map_or(0, |length| length.parse().unwrap())];
     reader.read_exact(&mut body)?;
-    let is_first = requests.lock().unwrap().iter().all(|(known, _)| known != path);
+    let is_first = |path: &str| requests.lock().unwrap().iter().all(|(known, _)| known != path);
+    let is_first_poll = is_first(CERTIFIED) && !requests.lock().unwrap().iter().any(|(it, _)| is_opening(it));
+    let is_first = if is_opening(path) || path == CERTIFIED { is_first_poll } else { is_first(path) };
     requests.lock().unwrap().push((path.into(), !body.is_empty()));
 
-    if matches!(conduct, Conduct::FalteringAt(part) if path.contains(part)) {
-        client.write_all(b"HTTP/1.1 200 -\r\nContent-Length: 32\r\n\r\n{")?;
-        return reader.read_to_end(&mut body).map(drop);
+    let request = Request { node, conduct, is_first, kind: field("content-type: "), body: &body };
+    let reply = if path.starts_with(EVIDENCE) { request.evidence(path)? } else { request.single(path)? };
+    match reply {
+        Reply::Stalled(start) => {
+            client.write_all(start.as_bytes())?;
+            reader.read_to_end(&mut Vec::new()).map(drop)
+        }
+        Reply::Whole(head, body) => {
+            write!(client, "HTTP/1.1 {head}\r\nConnection: close\r\n\r\n")?;
+            client.write_all(&body)
+        }
     }
-    let node = match (conduct, is_question(path)) {
-        (Conduct::Frozen, _) | (Conduct::Stalling, true) => return reader.read_to_end(&mut body).map(drop),
-        (Conduct::Faltering, true) => {
-            client.write_all(b"HTTP/1.1 200 -\r\n\r\n{")?;
-            return reader.read_to_end(&mut body).map(drop);
+}
+
+fn is_opening(path: &str) -> bool {
+    path.starts_with(EVIDENCE) && !path.contains("size=")
+}
+
+enum Reply {
+    /// The head from the status on, and the body.
+    Whole(String, Vec<u8>),
+    /// A response that goes no further than this.
+    Stalled(&'static str),
+}
+
+struct Request<'a> {
+    node: Http,
+    conduct: Conduct,
+    is_first: bool,
+    kind: Option<&'a str>,
+    body: &'a [u8],
+}
+
+impl Request<'_> {
+    /// Tells the same lies in each part as in the response for its path.
+    fn evidence(&self, path: &str) -> io::Result<Reply> {
+        // Without the reader's digest of it, the history is a part too.
+        let fields: Vec<_> = path.split('&').filter(|field| !field.starts_with("council=")).collect();
+        let whole = self.single(&fields.join("&"))?;
+        let Reply::Whole(head, response) = &whole else { return Ok(whole) };
+        if !head.starts_with("200") || matches!(self.conduct, Conduct::Honest) {
+            return Ok(whole);
         }
-        (Conduct::Refusing, _) if !body.is_empty() => {
-            let problem = r#"{"title":"refused","detail":"not today","status":403}"#;
-            return write!(client, "HTTP/1.1 403 -\r\nConnection: close\r\n\r\n{problem}");
+
+        let mut altered = Vec::new();
+        for (name, body) in parts(response) {
+            // An entry stands in for its bundle.
+            let path = if name.starts_with("entry/") { ENTRY.into() } else { format!("/{name}") };
+            let served = |_: Http| Ok(Reply::Whole("200 -".into(), body.into()));
+            let reply = if path == ENTRY { self.answer(&path, served) } else { self.single(&path) }?;
+            match reply {
+                Reply::Whole(head, body) if head.starts_with("200") => write_part(&mut altered, name, &body),
+                Reply::Whole(..) => {}
+                Reply::Stalled(_) => return Ok(reply),
+            }
         }
-        (Conduct::Responding(part, response), _) if path.contains(part) => {
-            return write!(client, "HTTP/1.1 {}", response.replacen("\r\n", "\r\nConnection: close\r\n", 1));
+        if let Conduct::Editing(edit) = self.conduct {
+            altered = edit(&altered);
         }
-        (Conduct::Lacking(parts), _) if body.is_empty() && parts.iter().any(|part| path.contains(part)) => {
-            return write!(client, "HTTP/1.1 404 -\r\nConnection: close\r\n\r\n");
-        }
-        (Conduct::Lagging(other), _) if path.starts_with("/checkpoint") && is_first => other,
-        (Conduct::Forgetting(other), _) if path.starts_with("/api/v1/council") => other,
-        (Conduct::Lending(other), _) if body.is_empty() => other,
-        (Conduct::Diverting(other), true) => other,
-        (Conduct::Swapping(other), _) if !matches!(path, "/api/v1/council" | "/checkpoint?certified") => {
-            other
-        }
-        _ => node,
-    };
-    let mut answer =
-        field("content-type: ").map_or_else(|| node.get(path), |kind| node.post(path, kind, &body))?;
-    match conduct {
-        Conduct::Altering(part) if path.contains(part) => answer.body[3] ^= 1,
-        Conduct::Hiding if path.contains("?subject=") => {
-            answer = node.get(&format!("/api/v1/attestations?subject={:064}", 0))?;
-        }
-        Conduct::Boasting if path.starts_with("/checkpoint") => {
-            answer.body = answer.text().replacen('\n', "\n9", 1).into();
-        }
-        _ => {}
+        Ok(Reply::Whole("200 -".into(), altered))
     }
-    let coding = answer.header("transfer-encoding").map(|coding| format!("Transfer-Encoding: {coding}\r\n"));
-    write!(
-        client,
-        "HTTP/1.1 {} -\r\nConnection: close\r\n{}\r\n",
-        answer.status,
-        coding.unwrap_or_default()
-    )?;
-    client.write_all(&answer.body)
+
+    fn single(&self, path: &str) -> io::Result<Reply> {
+        self.answer(path, |node| {
+            let path = match self.conduct {
+                Conduct::Hiding if path.contains("?subject=") => {
+                    &format!("/api/v1/attestations?subject={:064}", 0)
+                }
+                _ => path,
+            };
+            let answer = self.kind.map_or_else(|| node.get(path), |kind| node.post(path, kind, self.body))?;
+            let coding = answer.header("transfer-encoding").map(|it| format!("\r\nTransfer-Encoding: {it}"));
+            Ok(Reply::Whole(format!("{} -{}", answer.status, coding.unwrap_or_default()), answer.body))
+        })
+    }
+
+    fn answer(&self, path: &str, ask: impl FnOnce(Http) -> io::Result<Reply>) -> io::Result<Reply> {
+        let is_read = self.body.is_empty();
+        let node = match (self.conduct, is_question(path)) {
+            (Conduct::FalteringAt(part), _) if path.contains(part) => {
+                return Ok(Reply::Stalled("HTTP/1.1 200 -\r\nContent-Length: 32\r\n\r\n{"));
+            }
+            (Conduct::Frozen, _) | (Conduct::Stalling, true) => return Ok(Reply::Stalled("")),
+            (Conduct::Faltering, true) => return Ok(Reply::Stalled("HTTP/1.1 200 -\r\n\r\n{")),
+            (Conduct::Refusing, _) if !is_read => {
+                let problem = r#"{"title":"refused","detail":"not today","status":403}"#;
+                return Ok(Reply::Whole("403 -".into(), problem.into()));
+            }
+            (Conduct::Responding(part, response), _) if path.contains(part) => {
+                let (head, body) = response.split_once("\r\n\r\n").unwrap();
+                return Ok(Reply::Whole(head.into(), body.into()));
+            }
+            (Conduct::Lacking(parts), _) if is_read && parts.iter().any(|part| path.contains(part)) => {
+                return Ok(Reply::Whole("404 -".into(), Vec::new()));
+            }
+            (Conduct::Lagging(other), _)
+                if (path.starts_with("/checkpoint") || is_opening(path)) && self.is_first =>
+            {
+                other
+            }
+            (Conduct::Forgetting(other), _) if path.starts_with("/api/v1/council") => other,
+            (Conduct::Lending(other), _) if is_read => other,
+            (Conduct::Diverting(other), true) => other,
+            (Conduct::Swapping(other), _) if !matches!(path, "/api/v1/council" | CERTIFIED) => other,
+            _ => self.node,
+        };
+
+        let mut reply = ask(node)?;
+        match (self.conduct, &mut reply) {
+            (Conduct::Altering(part), Reply::Whole(_, body)) if path.contains(part) => body[3] ^= 1,
+            (Conduct::Boasting, Reply::Whole(_, body)) if path.starts_with("/checkpoint") => {
+                *body = String::from_utf8_lossy(body).replacen('\n', "\n9", 1).into();
+            }
+            _ => {}
+        }
+        Ok(reply)
+    }
 }

@@ -1,6 +1,7 @@
 //! Readers and writers whose nodes lag, lie, hang or are gone.
 
 mod costs;
+mod evidence;
 mod front;
 mod memory;
 mod meter;

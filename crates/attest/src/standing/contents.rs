@@ -37,7 +37,7 @@ impl NodeLog {
         let doubtful: Vec<_> = contents.iter().filter(|it| !is_read || suspects.include_file(it)).collect();
 
         let mut answer = NodeAnswer { value: BTreeMap::new(), is_final: true };
-        for some in doubtful.chunks(Need::ENTRIES_AT_ONCE) {
+        for some in doubtful.chunks(Need::FILES_AT_ONCE) {
             self.lookup.prefetch(some.iter().map(|content| Need::Proof(**content)));
             for content in some {
                 let authorship = self.authorship(content, signer);

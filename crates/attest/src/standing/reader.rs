@@ -37,7 +37,13 @@ impl Reader {
 
     /// Like [`of`](Self::of), for a writer who is about to ask about the files in a statement.
     pub(crate) fn about(council: &Council, statement: &Attestation) -> Self {
-        Self::of(council).expecting(digests_in(statement).into_iter().map(Need::Proof))
+        Self::of(council).expecting(Self::needs_about(statement))
+    }
+
+    /// Returns the first questions about the files in a statement.
+    pub(crate) fn needs_about(statement: &Attestation) -> Vec<Need> {
+        let files = digests_in(statement).into_iter().map(Need::Proof);
+        files.chain([Need::Key(statement.attestor().key().into())]).collect()
     }
 
     pub(crate) fn new(council: &Council, view: Result<View, Failure>) -> Self {

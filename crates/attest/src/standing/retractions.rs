@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use jurat_log::Attestation;
 use jurat_os::threads::in_parallel;
 use jurat_text::names;
+use jurat_verify::rules::Need;
 
 use super::{
     NodeLog, Plain, Reader,
@@ -36,6 +37,14 @@ pub(crate) enum ResignPolicy {
 }
 
 impl ResignPolicy {
+    /// Returns the questions that the log is about to get, if a batch has only one file.
+    pub(crate) fn first_needs(self, first: &[Prepared]) -> Vec<Need> {
+        match (self, first) {
+            (Self::Refused | Self::Prevented, [only]) => Reader::needs_about(&only.attestation),
+            _ => Vec::new(),
+        }
+    }
+
     /// Returns the warnings that the attestor should get before the first round of a batch is sent. Fails if a file that
     /// was named alone is refused.
     pub(crate) fn forewarnings(
@@ -125,6 +134,11 @@ impl<'a> RetractionFilter<'a> {
             return round;
         }
 
+        // The threads share these responses. Each reports its own failure to open the log.
+        let _ = reader.read(
+            |log| Ok(log.lookup.prefetch(doubtful.keys().flatten().copied().map(Need::Proof))),
+            |()| true,
+        );
         let council = self.council;
         let pasts = BTreeMap::from_iter(in_parallel(MAX_ASKERS, Vec::from_iter(doubtful), |some| {
             let places = some.iter().flat_map(|(_, copies)| copies).map(|it| &it.place);

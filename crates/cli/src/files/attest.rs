@@ -374,6 +374,7 @@ fn submit(
         interruption::watch(batch.pause());
     }
     let submitted = batch.submit_if(council, |warnings| {
+        context.check_nodes()?;
         let mut risks: Vec<_> = warnings.iter().filter_map(|it| revival_in(it, arguments)).collect();
         let corrects_nothing = warnings.iter().any(|warning| matches!(warning, Warning::NotEnrolled { .. }));
         if arguments.caption.is_some() && (awaits_enrolment || corrects_nothing) {

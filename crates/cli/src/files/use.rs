@@ -26,6 +26,7 @@ use crate::{
     Failure,
     files::{attest::Attestor, verify::public_key},
     shared::{
+        asked_nodes::AskedNodes,
         context::Context,
         defaults::{ConfigText, Defaults, List, Pin, config_path, places},
         files,
@@ -171,6 +172,9 @@ fn remember(context: &Context, arguments: &Arguments, path: &Path, output: Outpu
         text.set("policy", &keep_policy(policy, &changed)?)?;
     }
     text.write(path)?;
+    if !sources.is_empty() {
+        AskedNodes::probe(&changed.default_pin());
+    }
     output.complain_of(notes);
     Ok(())
 }

@@ -184,9 +184,13 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     output.complain_of(left_out.as_ref().map(ToString::to_string));
     let council = context.council(&request.nodes, None)?;
     let attester = Attester::new(signer::open(request.key, &arguments.passphrase)?, council);
-    let [path] = paths.as_slice() else { return withdraw_all(&attester, &paths, request, output) };
+    let [path] = paths.as_slice() else {
+        context.check_nodes()?;
+        return withdraw_all(&attester, &paths, request, output);
+    };
 
     let (withdrawal, is_offer_taken) = choose(&attester, path, request, output)?;
+    context.check_nodes()?;
     if let (Some(out), Some(latest)) = (&arguments.out, withdrawal.targets.last()) {
         check_place(out, latest)?;
     }

@@ -98,6 +98,11 @@ impl Context {
         Ok(location)
     }
 
+    /// Returns true if some nodes have answered a poll.
+    pub(crate) fn has_polled(&self) -> bool {
+        self.locations.lock().unwrap_or_else(PoisonError::into_inner).iter().any(Location::has_view)
+    }
+
     /// Makes the next step poll again, for a command that watches a log.
     pub(crate) fn expire_views(&self) {
         for location in &*self.locations.lock().unwrap_or_else(PoisonError::into_inner) {

@@ -97,7 +97,7 @@ pub(crate) fn accept_loss(pin: &Pin) -> Result<(), Failure> {
     })
 }
 
-fn folder_of(pin: &Pin) -> Option<PathBuf> {
+pub(super) fn folder_of(pin: &Pin) -> Option<PathBuf> {
     let name = match pin.history().ok()? {
         Some(history) => history.genesis().network().to_string(),
         None => policy_id(&pin.anchor(Demand::Policy).ok()??)?,

@@ -4,6 +4,7 @@
 
 /// The needs of one command.
 #[derive(Debug, Clone, Copy, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a column of the table")]
 pub(crate) struct Needs {
     pub(crate) access: Access,
     /// True if it goes on when its remembered node disagrees with the pin.
@@ -12,6 +13,8 @@ pub(crate) struct Needs {
     pub(crate) works_offline: bool,
     /// True if it may ask for confirmation, and so takes `--yes`.
     pub(crate) confirms: bool,
+    /// True if its first questions can go with the poll of its nodes, which must then wait until it has read its files.
+    pub(crate) asks_with_poll: bool,
 }
 
 /// The way in which a command reaches other machines.
@@ -45,7 +48,8 @@ impl Needs {
         let confirming = |needs| Self { confirms: true, ..needs };
 
         Some(match path.split_once(' ').unwrap_or((path, "")) {
-            ("attest" | "withdraw" | "revoke", "") => confirming(writes),
+            ("attest" | "withdraw", "") => Self { asks_with_poll: true, ..confirming(writes) },
+            ("revoke", "") => confirming(writes),
             ("find" | "pack" | "page" | "verify", "") => reads,
             ("status", "") => Self { only_warns: true, ..one_node },
             ("completions" | "demo" | "doctor" | "hashcash" | "keygen" | "manual" | "run" | "vkey", _) => {

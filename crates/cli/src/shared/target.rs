@@ -5,7 +5,7 @@ use std::{ffi::OsStr, path::Path, time::Duration};
 use jurat_attest::Council;
 use jurat_client::{Client, Lapse, Servers, without_passwords};
 use jurat_council::CouncilHistory;
-use jurat_verify::{Anchor, source::View};
+use jurat_verify::{Anchor, rules::Need, source::View};
 
 use crate::{
     Failure,
@@ -101,8 +101,34 @@ impl Context {
 
     /// Returns the council to which a command writes.
     pub(crate) fn council(&self, nodes: &str, typed: Option<Anchor>) -> Result<Council, Failure> {
-        let anchor = self.writers_anchor(nodes, typed)?;
+        let anchor = match self.anchor_without_asking().filter(|_| typed.is_none()) {
+            Some(anchor) if self.invocation().goes_to(nodes.as_ref()) => Some(anchor),
+            _ => self.writers_anchor(nodes, typed)?,
+        };
         Ok(Council::at(self.location(nodes)?, anchor))
+    }
+
+    /// Returns the default log's anchor if a writer goes to that log's own nodes. They must satisfy it whatever they show, so
+    /// the poll can wait for the writer's questions.
+    fn anchor_without_asking(&self) -> Option<Anchor> {
+        let invocation = self.invocation();
+        let applies = invocation.needs.asks_with_poll && invocation.naming == Naming::Remembered;
+        let pin = self.settings().pins.first().filter(|_| applies && !invocation.names_anchor)?;
+        pin.history().ok()??;
+        Some(self.remembering(pin.anchor(Demand::History).ok()??))
+    }
+
+    /// Runs a command, and [checks its nodes](Self::check_nodes). That comes last if the command's own poll serves it.
+    pub(crate) fn with_checked_nodes(
+        &self,
+        run: impl FnOnce() -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        if self.anchor_without_asking().is_none() {
+            return self.check_nodes().and_then(|()| run());
+        }
+        let outcome = run();
+        // A node of another log is the cause of any other failure.
+        if self.has_polled() { self.check_nodes().and(outcome) } else { outcome }
     }
 
     /// Returns a client for a writer that makes its own requests. A node that hides its history must satisfy its pin too.
@@ -137,7 +163,7 @@ impl Context {
         Ok(file)
     }
 
-    /// Applies the rules for pinned URLs to the command's nodes, and updates their pin, before the command begins.
+    /// Applies the rules for pinned URLs to the command's nodes, and updates their pin. It precedes any submission.
     pub(crate) fn check_nodes(&self) -> Result<(), Failure> {
         self.invocation().nodes.as_ref().map_or(Ok(()), |nodes| self.sight(nodes.as_ref()).map(drop))
     }
@@ -160,6 +186,16 @@ impl Context {
         &self,
         source: &OsStr,
         remembered_by: Option<&Pin>,
+    ) -> Result<Sighting, Failure> {
+        self.check_source_expecting(source, remembered_by, &[])
+    }
+
+    /// Like [`check_source`](Self::check_source). The command's first questions go with the poll.
+    pub(crate) fn check_source_expecting(
+        &self,
+        source: &OsStr,
+        remembered_by: Option<&Pin>,
+        needs: &[Need],
     ) -> Result<Sighting, Failure> {
         let invocation = self.invocation();
         // The status helps to find out what is wrong with a node.
@@ -193,7 +229,7 @@ impl Context {
         // Several pins have one URL if a log was created anew there, and both are pinned.
         pins.sort_by_key(|known| !known.has_url);
         let Some(likeliest) = pins.first() else { return Ok(Sighting { pin: lost, ..Sighting::default() }) };
-        let mut offered = self.histories_at(source, &likeliest.history);
+        let mut offered = self.histories_at(source, &likeliest.history, needs);
         let Some(shown) = offered.first().cloned() else {
             let pin = likeliest.has_url.then_some(likeliest.place).or(lost);
             return Ok(Sighting { pin, shows_history: false });
@@ -226,7 +262,7 @@ impl Context {
 
         let Some(found) = found else { return Ok(Sighting { pin: lost, shows_history: true }) };
         if found.place != likeliest.place {
-            offered = self.histories_at(source, &found.history);
+            offered = self.histories_at(source, &found.history, needs);
         }
         if let Some(file) = &found.pin.council {
             offered
@@ -239,13 +275,13 @@ impl Context {
 
     /// Returns a source's histories of a known network, or else its first one of another. The command itself reports a source
     /// that fails.
-    fn histories_at(&self, source: &OsStr, known: &CouncilHistory) -> Vec<CouncilHistory> {
+    fn histories_at(&self, source: &OsStr, known: &CouncilHistory, needs: &[Need]) -> Vec<CouncilHistory> {
         if self.invocation().needs.access == Access::OneNode {
             return Vec::from_iter(self.history(source));
         }
         // The command's view begins with this poll, which so costs no round trip.
         let anchor = self.remembering(known.clone().into());
-        let view = source_in(self, source).and_then(|source| View::of(source, Some(&anchor)));
+        let view = source_in(self, source).and_then(|source| View::expecting(source, Some(&anchor), needs));
         view.map_or_default(|view| view.histories().to_vec())
     }
 

@@ -13,9 +13,9 @@ use axum::{
 use jurat_api::counts;
 use jurat_content::PageSettings;
 use jurat_council::CouncilHistory;
-use jurat_engine::Receipts;
 use jurat_crypto::Digest;
 use jurat_engine::DiskSpace;
+use jurat_engine::Receipts;
 use jurat_http::{
     Lane, Problem, Reads,
     headers::TEXT,
@@ -27,9 +27,13 @@ use crate::{
     follower::Following,
     http::{
         LogView, VisitorFilter, attestations, council,
- evidence::{self, HasEvidence},
- hidden, intake::Intake, metrics,
-        mirror_metrics::MirrorMetrics, mirrors, operations, pages, photos, publish_metrics::PublishMetrics,
+        evidence::{self, HasEvidence},
+        hidden,
+        intake::Intake,
+        metrics,
+        mirror_metrics::MirrorMetrics,
+        mirrors, operations, pages, photos,
+        publish_metrics::PublishMetrics,
         read, records, search, subjects, tiles, witness, writers,
     },
     mirror::Mirrors,

@@ -55,13 +55,18 @@ pub(crate) struct Fields {
     council: Option<String>,
     size: Option<u64>,
     witnessed: Option<String>,
+    undated: Option<String>,
 }
 
 impl Fields {
     fn parse(&self) -> Result<EvidenceQuery, Problem> {
         let subjects: Vec<Digest> = list("subjects", self.subjects.as_deref(), EvidenceQuery::MAX_DIGESTS)?;
         Ok(EvidenceQuery {
-            receipts: list("receipts", self.receipts.as_deref(), EvidenceQuery::MAX_DIGESTS - subjects.len())?,
+            receipts: list(
+                "receipts",
+                self.receipts.as_deref(),
+                EvidenceQuery::MAX_DIGESTS - subjects.len(),
+            )?,
             subjects,
             entries: list("entries", self.entries.as_deref(), EvidenceQuery::MAX_INDEXES)?,
             held: list("held", self.held.as_deref(), EvidenceQuery::MAX_INDEXES)?,
@@ -69,6 +74,7 @@ impl Fields {
             council: list("council", self.council.as_deref(), 1)?.pop(),
             size: self.size,
             witnessed: self.witnessed.is_some(),
+            undated: self.undated.is_some(),
         })
     }
 }

@@ -189,7 +189,11 @@ fn wrong(field: &str, detail: String) -> Problem {
 }
 
 /// Parses a field whose values are separated by commas.
-pub(super) fn list<T: FromStr<Err: Display>>(field: &str, text: Option<&str>, limit: usize) -> Result<Vec<T>, Problem> {
+pub(super) fn list<T: FromStr<Err: Display>>(
+    field: &str,
+    text: Option<&str>,
+    limit: usize,
+) -> Result<Vec<T>, Problem> {
     let Some(text) = text else { return Ok(Vec::new()) };
     if text.split(',').count() > limit {
         return Err(wrong(field, format!("{field} has at most {limit} values")));

@@ -78,10 +78,12 @@ impl Verifier {
     fn verify_one(&self, path: &Path, store: Option<&Path>) -> Result<Verdict, Failure> {
         let mut evidence = Evidence::new(store);
         evidence.stored()?;
-        let target = Target::of(path, Path::new(""), &mut evidence);
-        self.with_open_log(|verifier, confirm| {
-            Matcher::new(verifier, &mut evidence, &|_| {}).verdict(&target).map(confirm)
-        })
+        let mut target = Target::of(path, Path::new(""), &mut evidence);
+        if self.log.is_some() {
+            // It is judged again if the log shows a later epoch.
+            survey::hash_if_stream(&mut target);
+        }
+        self.judge_with_log(|verifier| Matcher::new(verifier, &mut evidence, &|_| {}).verdict(&target))
     }
 }
 

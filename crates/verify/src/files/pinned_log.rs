@@ -11,7 +11,11 @@ use jurat_log::Policy;
 
 use crate::{
     Anchor, Failure, Log, Verdict, Verifier, Vkey,
-    rules::{anchor::Signers, answers::Answers, keys::Keys},
+    rules::{
+        anchor::Signers,
+        answers::{Answers, Need},
+        keys::Keys,
+    },
     source::view::MAX_VIEW_AGE,
 };
 
@@ -66,9 +70,17 @@ impl<'a> PinnedLog<'a> {
 
     /// Opens the log if it is to be asked, and returns it with a verifier that knows its council's later epochs.
     pub fn open(&self) -> Result<(&Verifier, Option<&Log>), Failure> {
+        self.open_for(Vec::new)
+    }
+
+    /// Like [`open`](Self::open). If the log is not open yet, its poll asks the first questions.
+    pub(crate) fn open_for(
+        &self,
+        needs: impl FnOnce() -> Vec<Need>,
+    ) -> Result<(&Verifier, Option<&Log>), Failure> {
         let Some(open) = &self.open else { return Ok((&self.verifier, None)) };
         let opened = self.opened.get_or_init(|| {
-            let mut verifier = self.verifier.clone();
+            let mut verifier = Verifier { expected: needs(), ..self.verifier.clone() };
             let log = open(&mut verifier)?;
             self.next_refresh.set(Some(Instant::now() + MAX_VIEW_AGE));
             Ok((verifier.offline(), log))

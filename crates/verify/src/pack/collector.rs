@@ -6,7 +6,7 @@ use std::{
     sync::mpsc,
 };
 
-use jurat_api::PhotoStatement;
+use jurat_api::{PhotoStatement, evidence::LIST_PAGE};
 use jurat_crypto::Digest;
 use jurat_log::{
     Attestation, Entry, InclusionProof, LeafIndex, MAX_RECEIPT_BYTES, Note, Receipt, Redaction, SubjectProof,
@@ -27,7 +27,7 @@ use crate::{
     rules::{
         account::AuthorId,
         anchor::checkpoint,
-        answers::{Answers as _, limits::FILES_AT_ONCE},
+        answers::{Answers as _, Need},
         keys::records::Records,
         manifest,
         saved::{is_receipt, restore_signed},
@@ -163,7 +163,7 @@ impl<'a> Collector<'a> {
         let mut has_finding = false;
         let mut sizes = Vec::from_iter(std::mem::take(&mut self.sizes));
         sizes.retain(|(size, _)| !self.contents.proofs.contains_key(size));
-        for some in sizes.chunks(FILES_AT_ONCE) {
+        for some in sizes.chunks(Need::FILES_AT_ONCE) {
             self.prefetch(&some.iter().map(|(size, _)| *size).collect::<Vec<_>>());
             for (size, signers) in some {
                 // Nobody else may make released readers refuse the pack.
@@ -391,7 +391,7 @@ fn read_kept(kept: &ReceiptPaths, index: u64) -> impl Iterator<Item = Vec<u8>> {
 /// Lets a receipt at hand save the bundle of its entry. The node must still serve the entry in a receipt of its own, so
 /// that a list of redactions that is stale or false can't bring erased text into a pack.
 fn offer_kept(lookup: &Lookup, kept: &ReceiptPaths, index: u64) {
-    if lookup.may_be_redacted(index) {
+    if lookup.was_sent(index) || lookup.may_be_redacted(index) {
         return;
     }
     let attestation_in =
@@ -416,7 +416,9 @@ fn indexes_about(
     if count <= 1 {
         return Ok(Vec::from_iter(first));
     }
-    Ok(node.search(&format!("subject={subject}"), count)?.iter().map(Hit::index).collect())
+    // Whole pages come with the evidence.
+    let hits = node.search(&format!("subject={subject}"), count.next_multiple_of(LIST_PAGE))?;
+    Ok(hits.iter().map(Hit::index).take(count).collect())
 }
 
 /// Makes the requests of [`Collector::add_subject`], and returns the attestations.

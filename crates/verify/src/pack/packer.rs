@@ -26,7 +26,7 @@ use super::{
 use crate::{
     Anchor, Failure, Source, Verdict, Verifier,
     files::evidence::{Evidence, sidecar::MANIFEST_SUFFIX},
-    rules::{answers::limits::FILES_AT_ONCE, manifest::paths, report::Report, statement::unix_millis},
+    rules::{answers::Need, manifest::paths, report::Report, statement::unix_millis},
     source::{
         SharedSource,
         history::history_at,
@@ -229,7 +229,7 @@ fn ask(
         notice("manifests are packed whole, and the node learns each file's digest");
     }
 
-    for files in Vec::from_iter(&selection.sources).chunks(FILES_AT_ONCE) {
+    for files in Vec::from_iter(&selection.sources).chunks(Need::FILES_AT_ONCE) {
         collector.prefetch(&files.iter().map(|(_, source)| source.digest).collect::<Vec<_>>());
         for (name, source) in files {
             collector.add(name, source)?;

@@ -39,8 +39,14 @@ pub enum Need {
     Proof(Digest),
     /// The proof about a subject, and the list of its entries.
     List(Digest),
+    /// Like [`Proof`](Self::Proof), for a reader who also dates the statements.
+    Dated(Digest),
+    /// The news about the entry at an index, whose receipt is at hand.
+    Held(u64),
     /// The records of a key and of its federation.
     Key(KeyBytes),
+    /// The record with which every question about a key begins. It tells nothing about the reader.
+    Start,
     /// The receipt of the entry with a leaf hash.
     Receipt(Digest),
 }
@@ -48,6 +54,8 @@ pub enum Need {
 impl Need {
     /// Number of entries that are fetched together. Their bundles have to fit into the cache.
     pub const ENTRIES_AT_ONCE: usize = 4 * OPEN_REQUESTS;
+    /// Number of files that are asked about together, before any of their answers is used.
+    pub const FILES_AT_ONCE: usize = 64 * OPEN_REQUESTS;
 }
 
 /// A log at one checkpoint. Every answer is proven under that checkpoint, or says that it is not.
@@ -80,7 +88,7 @@ pub(crate) trait Answers {
         None
     }
 
-    /// Announces questions, so that a node gets their requests in parallel.
+    /// Announces questions, so that a node gets them together.
     fn prefetch(&self, _needs: Vec<Need>) {}
 
     /// The cache for contents that many files share. A pack sorts its statements in advance, and needs none.
@@ -135,10 +143,10 @@ pub(crate) fn lacked_by_pack(proof: &str) -> String {
 impl dyn Answers + '_ {
     /// Yields the indexes of entries, and fetches their bundles ahead.
     pub(crate) fn reading(&self, indexes: &[u64]) -> impl Iterator<Item = u64> {
-        indexes.chunks(Need::ENTRIES_AT_ONCE).flat_map(|some| {
-            self.prefetch(some.iter().copied().map(Need::Entry).collect());
-            some.iter().copied()
-        })
+        let prefetch = |some: &&[u64]| self.prefetch(some.iter().copied().map(Need::Entry).collect());
+        // Many entries can come in one wave, but only a few bundles.
+        let many = indexes.chunks(Need::FILES_AT_ONCE).inspect(prefetch);
+        many.flat_map(|many| many.chunks(Need::ENTRIES_AT_ONCE)).inspect(prefetch).flatten().copied()
     }
 
     /// Finds out whether the signer or their federation has withdrawn a statement.

@@ -128,8 +128,6 @@ pub(crate) struct Facts {
     pub(crate) unsettled: BTreeSet<u64>,
     /// True if the log was searched for statements about the file, or about the files of the folder.
     pub(crate) is_searched: bool,
-    /// True if it was not, because the folder has more files than a node is asked about.
-    pub(crate) has_too_many_parts: bool,
     /// Index of the last statement by them or a colleague that was erased, and of which no receipt is at hand.
     pub(crate) erased: Option<u64>,
     /// True if anybody else's was erased. It is not among the `strangers`, who can be read.

@@ -14,7 +14,7 @@ use std::{
 
 use jurat_api::time::rfc3339_seconds;
 use jurat_crypto::Digest;
-use jurat_log::{Checkpoint, UnixMillis};
+use jurat_log::{Checkpoint, UnixMillis, withdrawal_subject};
 use jurat_text::{names, printable};
 
 use crate::{
@@ -22,7 +22,7 @@ use crate::{
     rules::{
         account::Account,
         advice::Advice,
-        answers::Answers,
+        answers::{Answers, Need},
         assessment::{Assessment, VerifiedReceipt},
         criteria::Criteria,
         dated_by::DatedBy,
@@ -342,6 +342,26 @@ impl Verdict {
             .filter_map(|given| given.genuine.as_deref())
     }
 
+    /// Returns the first questions to a node. Beyond the file's digest, if a node may learn that, they name only what the
+    /// receipts at hand have published, and only for those whose checkpoint the log `reaches`.
+    pub(crate) fn first_needs(&self, reaches: impl Fn(&Checkpoint) -> bool) -> Vec<Need> {
+        if self.outcome() == Outcome::Invalid {
+            return Vec::new();
+        }
+        let mut needs = Vec::from_iter(inquiry::digest_to_announce(&self.case).map(Need::Dated));
+        for genuine in self.wanted_receipts().filter(|it| reaches(&it.verified.endorsement.checkpoint)) {
+            let receipt = &genuine.verified;
+            needs.extend(receipt.subject.sha256().map(Need::Dated));
+            needs.extend([
+                Need::Held(receipt.index.value()),
+                Need::List(withdrawal_subject(&genuine.attestation)),
+                Need::Key(receipt.attestor.key().into()),
+                Need::Tree(receipt.endorsement.checkpoint.size().value()),
+            ]);
+        }
+        needs
+    }
+
     /// Returns true if an earlier verdict has bad news that this one's source has not disproved.
     fn may_miss_news_of(&self, earlier: &Self) -> bool {
         let has_gaps = matches!(self.doubt(), Some(Doubt::Incomplete | Doubt::KeyUnproven));
@@ -352,11 +372,6 @@ impl Verdict {
             (Outcome::Withdrawn | Outcome::Stolen, _) => has_gaps,
             (_, doubt) => doubt == Some(Doubt::VoidedFinding) && is_unsearched,
         }
-    }
-
-    /// True if the outcome is open because a folder has more files than a node is asked about.
-    pub(crate) fn needs_replay(&self) -> bool {
-        self.facts.has_too_many_parts && self.outcome() == Outcome::Unchecked
     }
 
     /// Number of statements that another source may prove to be before or after the theft or the end of their key.

@@ -10,8 +10,18 @@ pub(crate) use self::given::GivenLog;
 use self::given::Method;
 use crate::{
     Anchor, Failure, Source, Verifier, Warning,
-    rules::{advice::Advice, answers::Answers, keys::Keys, statement::unix_millis},
-    source::{SharedSource, history::history_at, lookup::Lookup, view::View},
+    rules::{
+        advice::Advice,
+        answers::{Answers, Need},
+        keys::Keys,
+        statement::unix_millis,
+    },
+    source::{
+        SharedSource,
+        history::history_at,
+        lookup::Lookup,
+        view::{Candidate, View},
+    },
 };
 
 /// A log at its latest checkpoint, from [`Verifier::replay`] or [`Verifier::ask`]. One serves many files, for up to an
@@ -37,6 +47,11 @@ impl Log {
     /// The reason why the log could not be opened, for a caller who wants to try another source.
     pub fn failure(&self) -> Option<&Failure> {
         self.lookup.as_ref().err()
+    }
+
+    /// True if the whole log was read, or was to be.
+    pub const fn is_replay(&self) -> bool {
+        self.is_replay
     }
 
     /// The failure, if it is that the source's history of the council conflicts with the verifier's. Rely on neither then.
@@ -73,8 +88,8 @@ impl<S: Source + ?Sized> Source for Arc<S> {
         (**self).ask(path)
     }
 
-    fn polled_view(&self, anchor: Option<&Anchor>) -> Option<Result<View, Failure>> {
-        (**self).polled_view(anchor)
+    fn polled_view(&self, anchor: Option<&Anchor>, needs: &[Need]) -> Option<Result<View, Failure>> {
+        (**self).polled_view(anchor, needs)
     }
 }
 
@@ -85,6 +100,11 @@ impl fmt::Debug for Log {
 }
 
 impl Verifier {
+    /// The questions with which the next [`ask`](Self::ask) begins. Whoever polls the nodes before that call should send them.
+    pub fn expected(&self) -> &[Need] {
+        &self.expected
+    }
+
     /// Reads a whole log, so that its source can hide nothing. Time and memory grow with the log.
     ///
     /// The verifier learns the council's later epochs from it, so call this before you verify files. It also keeps the
@@ -107,7 +127,7 @@ impl Verifier {
     }
 
     fn replay_shared(&mut self, source: SharedSource) -> Log {
-        self.open(source, true, |view, anchor| {
+        self.open(source, None, |view, anchor| {
             let replayed = view.open_files(|source| {
                 let advice = |message| format!("{message}; {}", Advice::UseHistory);
                 let history = match anchor.history() {
@@ -153,25 +173,29 @@ impl Verifier {
     }
 
     fn ask_shared(&mut self, source: SharedSource) -> Log {
-        self.open(source.clone(), false, |view, _| {
+        let mut needs = std::mem::take(&mut self.expected);
+        needs.push(Need::Start);
+        self.open(source.clone(), Some(&needs), |view, _| {
+            // A later node learns of a file only when it is asked for a verdict.
+            let open = |node: &Candidate| view.open_for(node, if node.rank == 0 { &needs } else { &[] });
             let (lookup, rank) =
-                view.read(|node| Ok((view.open(node)?, node.rank)), |(lookup, _)| lookup.lag().is_none())?;
+                view.read(|node| Ok((open(node)?, node.rank)), |(lookup, _)| lookup.lag().is_none())?;
             Ok(Log { view: Some((view, rank)), source: Some(source), ..Log::new(Ok(lookup), false) })
         })
     }
 
+    /// Polls a source. A replay has no `needs`, since it tells the source nothing.
     fn open(
         &mut self,
         source: SharedSource,
-        is_replay: bool,
+        needs: Option<&[Need]>,
         open: impl FnOnce(View, &Anchor) -> Result<Log, Failure>,
     ) -> Log {
-        let failed = |failure| Log::new(Err(failure), is_replay);
-        let opened = View::of(source, Some(&self.criteria.anchor)).and_then(|view| {
-            match view.update(&mut self.criteria.anchor) {
-                Ok(()) => open(view, &self.criteria.anchor),
-                Err(conflict) => Ok(Log { is_in_conflict: true, ..failed(conflict) }),
-            }
+        let failed = |failure| Log::new(Err(failure), needs.is_none());
+        let view = View::expecting(source, Some(&self.criteria.anchor), needs.unwrap_or_default());
+        let opened = view.and_then(|view| match view.update(&mut self.criteria.anchor) {
+            Ok(()) => open(view, &self.criteria.anchor),
+            Err(conflict) => Ok(Log { is_in_conflict: true, ..failed(conflict) }),
         });
         opened.unwrap_or_else(failed)
     }

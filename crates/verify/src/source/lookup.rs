@@ -4,6 +4,7 @@ mod at_hand;
 mod bundles;
 mod cache;
 mod dates;
+pub(crate) mod evidence;
 mod memory;
 mod node;
 mod prefetch;
@@ -58,7 +59,7 @@ use crate::{
         SharedSource,
         search::Search,
         subject_index::SubjectIndex,
-        tiles::{OpenedLog, Tiles},
+        tiles::{OpenedLog, Tiles, with_entries},
     },
 };
 
@@ -97,6 +98,8 @@ pub struct Lookup {
     /// The bundle that was read last, with its index. A failure is kept too, so that it is not repeated for each entry.
     bundle: RefCell<Option<(u64, Bundle)>>,
     bundles: Arc<Bundles>,
+    /// The responses of the source, if it is asked as a node.
+    cache: Option<Arc<Cache>>,
     /// The list of redactions, if the source is asked as a node.
     redactions: Option<Arc<Redactions>>,
     /// The unchecked entries of the reader's receipts, by index.
@@ -151,6 +154,7 @@ impl Lookup {
             search: RefCell::default(),
             bundle: RefCell::default(),
             bundles: Arc::default(),
+            cache: None,
             redactions: None,
             at_hand: RefCell::default(),
             erasures: RefCell::default(),
@@ -174,17 +178,26 @@ impl Lookup {
     ) -> Result<Self, Failure> {
         let mut tiles = Tiles::new(source.clone());
         let redactions = Arc::new(Redactions::new(source.clone()));
-        let node = Node::new(source);
-        let note = match shown {
-            Some(note) if is_trusted(note, anchor) => note.clone(),
-            _ => tiles.newest(|note| is_trusted(note, anchor))?,
-        };
+        let node = Node::new(source.clone());
+        let mut shown = shown.filter(|note| is_trusted(note, anchor)).cloned();
+        if shown.is_none() && source.offers_evidence() && !needs.is_empty() {
+            let query = evidence::opening(needs, anchor, None);
+            source.ask_for_evidence(&query)?;
+            let latest = source.peek(evidence::checkpoint_path(&query));
+            shown = latest.and_then(|note| with_entries(&note).ok()).filter(|note| is_trusted(note, anchor));
+        }
+        let note = shown.map_or_else(|| tiles.newest(|note| is_trusted(note, anchor)), Ok)?;
+
         let mut has_failed = false;
         if is_trusted(&note, anchor) {
+            let size = Checkpoint::parse(note.text()).map_or(0, |checkpoint| checkpoint.size().value());
+            if source.offers_evidence() && !Need::Start.has_come(&source, size) {
+                has_failed = source.ask_for_evidence(&evidence::opening(needs, anchor, Some(size))).is_err();
+            }
             let remembered = anchor.map_or_default(|anchor| anchor.sizes_to_confirm(&note));
-            let roots = remembered.into_iter().map(|size| Need::Tree(size - 1));
+            let roots = remembered.into_iter().map(|size| Need::Tree(size));
             let needs: Vec<_> = needs.iter().copied().chain(roots).collect();
-            has_failed = !prefetch::for_opening(&tiles, &node, &note, &needs)?;
+            has_failed |= !prefetch::for_opening(&source, &tiles, &node, &note, &needs)?;
         }
         let mut lookup = Self::at(tiles, node, &note, anchor)?;
         lookup.has_prefetch_failed.set(has_failed);
@@ -198,7 +211,7 @@ impl Lookup {
         if anchor.is_some() {
             lookup.prove_keys();
         }
-        Ok(Self { claims: EntrySource::Node, redactions: Some(redactions), ..lookup })
+        Ok(Self { claims: EntrySource::Node, cache: Some(source), redactions: Some(redactions), ..lookup })
     }
 
     fn prove_keys(&mut self) {
@@ -365,7 +378,7 @@ impl Lookup {
         if index >= self.size() {
             return Err(no_attestation(index));
         }
-        if let Some(entry) = self.entry_at_hand(index) {
+        if let Some(entry) = self.sent_entry(index).or_else(|| self.entry_at_hand(index)) {
             return Ok(entry);
         }
 

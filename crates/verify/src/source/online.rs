@@ -1,5 +1,6 @@
 //! Logs on a server or in a directory, read as mirrors read them: with a deadline and a minimum speed.
 
+mod offer;
 mod outage;
 pub(crate) mod poll;
 mod workers;
@@ -24,8 +25,11 @@ pub use self::workers::Pending;
 pub(crate) use self::workers::Workers;
 use crate::{
     Anchor, Failure, Source,
-    rules::answers::limits::OPEN_REQUESTS,
-    source::view::{Candidate, MAX_VIEW_AGE, View},
+    rules::answers::{Need, limits::OPEN_REQUESTS},
+    source::{
+        lookup::evidence,
+        view::{Candidate, MAX_VIEW_AGE, View},
+    },
 };
 
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -110,13 +114,14 @@ impl Location {
         candidate
     }
 
-    fn poll(&self, anchor: Option<&Anchor>) -> Result<View, Failure> {
+    fn poll(&self, anchor: Option<&Anchor>, needs: &[Need]) -> Result<View, Failure> {
         let client = self.client()?.with_timeout(POLL_TIMEOUT);
         let location = self.clone();
         let given = anchor.cloned();
+        let opening = (!needs.is_empty()).then(|| evidence::opening(needs, anchor, None));
         let outage = self.outage.clone().unwrap_or_default();
         let ranking = self.workers.run(async move {
-            outage.guard(Box::pin(poll::rank(&location, &client, given.as_ref())), ready(true)).await
+            outage.guard(Box::pin(poll::rank(&location, &client, given.as_ref(), opening)), ready(true)).await
         })??;
         Ok(View::new(ranking, anchor))
     }
@@ -169,7 +174,12 @@ impl Location {
 
     /// Returns the kept view if it is recent and suits the anchor, and otherwise polls the nodes.
     pub fn view(&self, anchor: Option<&Anchor>) -> Result<View, Failure> {
-        let Some(kept) = &self.kept else { return self.poll(anchor) };
+        self.view_expecting(anchor, &[])
+    }
+
+    /// Like [`view`](Self::view). In a poll, the user's first node is also asked what the caller needs next.
+    pub fn view_expecting(&self, anchor: Option<&Anchor>, needs: &[Need]) -> Result<View, Failure> {
+        let Some(kept) = &self.kept else { return self.poll(anchor, needs) };
         // The lock is held during the poll, so that other threads wait for it instead of repeating it.
         let mut kept = kept.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(last) = &mut *kept
@@ -181,7 +191,7 @@ impl Location {
             return Ok(view);
         }
 
-        let view = self.poll(anchor)?;
+        let view = self.poll(anchor, needs)?;
         // A reader who requires witnesses, or relies on another log, can't be held to the last target.
         if let Some(last) = &*kept
             && let (Some(anchor), Ok(Some(known))) = (anchor, last.view.anchor())
@@ -196,6 +206,11 @@ impl Location {
             polled_at: Instant::now(),
         });
         Ok(view)
+    }
+
+    /// Returns true if this location keeps a view, and a poll has given it one.
+    pub fn has_view(&self) -> bool {
+        self.kept.as_ref().is_some_and(|kept| kept.lock().unwrap_or_else(PoisonError::into_inner).is_some())
     }
 
     /// Makes the next step poll again, because the log may have grown. `size` is that of a verified receipt, or 0.
@@ -254,7 +269,7 @@ impl Source for Location {
         self.request(async move { Ok(client.get(&path).await?.into()) })
     }
 
-    fn polled_view(&self, anchor: Option<&Anchor>) -> Option<Result<View, Failure>> {
-        self.client.is_some().then(|| self.view(anchor))
+    fn polled_view(&self, anchor: Option<&Anchor>, needs: &[Need]) -> Option<Result<View, Failure>> {
+        self.client.is_some().then(|| self.view_expecting(anchor, needs))
     }
 }

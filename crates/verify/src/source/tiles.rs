@@ -5,7 +5,7 @@ mod layout;
 pub(crate) mod redactions;
 pub(crate) mod scan;
 
-use jurat_api::counts;
+use jurat_api::{counts, evidence::receipt_path};
 use jurat_crypto::Digest;
 use jurat_log::{
     Checkpoint, Fetch, LogReader, MAX_NOTE_BYTES, MAX_RECEIPT_BYTES, Note, ProveError, ReadError, TILE_WIDTH,
@@ -45,7 +45,7 @@ fn is_witnessed(note: &Note) -> bool {
 }
 
 /// Parses the checkpoint of a log that is not empty.
-fn with_entries(bytes: &[u8]) -> Result<Note, Failure> {
+pub(crate) fn with_entries(bytes: &[u8]) -> Result<Note, Failure> {
     let note =
         Note::parse(bytes).map_err(|error| Failure::CheckFailed(format!("the checkpoint: {error}")))?;
     if parse(&note)?.size() == TreeSize::EMPTY {
@@ -229,7 +229,7 @@ impl Tiles {
         struct Answer {
             receipt: String,
         }
-        let json = self.source.get(&format!("api/v1/receipts/{leaf}"), 2 * MAX_RECEIPT_BYTES)?;
+        let json = self.source.get(&receipt_path(leaf), 2 * MAX_RECEIPT_BYTES)?;
         let answer = json.map(|json| serde_json::from_slice(&json).map(|answer: Answer| answer.receipt));
         answer
             .transpose()

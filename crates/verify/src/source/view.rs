@@ -79,7 +79,7 @@ pub struct Candidate {
     /// The checkpoint that the node has just shown, which saves a round trip when its log is opened.
     pub note: OnceLock<Note>,
     pub(crate) history: OnceLock<Result<CouncilHistory, Failure>>,
-    cache: Arc<Cache>,
+    pub(crate) cache: Arc<Cache>,
     opened: OnceLock<Result<Snapshot, Failure>>,
     /// The subjects of all entries under a checkpoint, if the node offers no look-ups and its log could be read.
     scanned: OnceLock<Option<(Checkpoint, SubjectIndex)>>,
@@ -162,7 +162,12 @@ impl Ranking {
 impl View {
     /// Returns the view of the log behind a source. Fails if its nodes are polled, and none can be reached.
     pub fn of(source: SharedSource, anchor: Option<&Anchor>) -> Result<Self, Failure> {
-        let polled = source.polled_view(anchor);
+        Self::expecting(source, anchor, &[])
+    }
+
+    /// Like [`of`](Self::of). If the nodes are polled, the first is also asked what the caller needs next.
+    pub fn expecting(source: SharedSource, anchor: Option<&Anchor>, needs: &[Need]) -> Result<Self, Failure> {
+        let polled = source.polled_view(anchor, needs);
         polled.unwrap_or_else(|| Ok(Self::new(Ranking::of(Candidate::new(0, source)), anchor)))
     }
 

@@ -80,7 +80,7 @@ fn an_old_proof_of_absence_is_stale_and_loses_to_a_fresh_one() {
     let fetch = |nodes: &[&Files]| {
         let anchor = story.log.history.clone().into();
         let view =
-            Nodes(nodes.iter().copied().cloned().collect()).polled_view(Some(&anchor)).unwrap().unwrap();
+            Nodes(nodes.iter().copied().cloned().collect()).polled_view(Some(&anchor), &[]).unwrap().unwrap();
         let now = UNIX_EPOCH + Duration::from_millis(story.log.now());
         let fetched = fetch_proof(&view, &photo(), ProofAt::Certified, now).unwrap();
         (fetched.proven.entries, fetched.staleness.is_some())

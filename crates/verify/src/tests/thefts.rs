@@ -29,7 +29,11 @@ impl Source for Nodes {
         self.0[0].get(path, limit)
     }
 
-    fn polled_view(&self, anchor: Option<&Anchor>) -> Option<Result<View, Failure>> {
+    fn polled_view(
+        &self,
+        anchor: Option<&Anchor>,
+        _: &[crate::rules::Need],
+    ) -> Option<Result<View, Failure>> {
         let mut nodes =
             self.0.iter().enumerate().map(|(rank, node)| Candidate::new(rank, Arc::new(node.clone())));
         let only_first = Ranking::of(nodes.next()?);

@@ -7,12 +7,13 @@ use std::{ffi::OsStr, time::SystemTime};
 use jurat_client::is_url;
 use jurat_crypto::VerifyingKey;
 use jurat_trust::FederationId;
-use jurat_verify::{Anchor, Log, PinnedLog, Verifier};
+use jurat_verify::{Anchor, Log, PinnedLog, Verifier, rules::Need};
 
 use super::Arguments;
 use crate::{
     Failure,
     shared::{
+        asked_nodes::AskedNodes,
         context::Context,
         defaults::{Defaults, Naming, Pin},
         history::check_network,
@@ -268,11 +269,22 @@ impl<'a> Trust<'a> {
             }
         };
 
+        let may_be_replayed = self.arguments.registry.is_none() && !self.is_node_named();
+        let noted = choice.pin.zip(node).filter(|_| may_be_replayed);
+        let noted = noted.and_then(|(pin, urls)| AskedNodes::of(pin, urls));
         if choice.pin.is_some() {
             let is_remembered =
                 !self.is_node_named() && self.arguments.registry.is_none() && node == remembered;
             // A node of another log says nothing about the file.
-            let checked = self.context.check_source(place, choice.pin.filter(|_| is_remembered));
+            let is_asked = noted.as_ref().is_some_and(AskedNodes::are_asked)
+                || (self.arguments.registry.is_none() && self.is_node_named());
+            let needs = match verifier.expected() {
+                _ if self.arguments.registry.is_some() => &[],
+                needs @ [_, ..] if is_asked => needs,
+                _ => &[Need::Start][..],
+            };
+            let pin = choice.pin.filter(|_| is_remembered);
+            let checked = self.context.check_source_expecting(place, pin, needs);
             let checked = checked.inspect_err(|failure| tell_once(failure.message()));
             opened = checked.map_err(Failure::into_inconclusive).and(opened);
         }
@@ -284,6 +296,9 @@ impl<'a> Trust<'a> {
             Ok(source) => verifier.ask_or_replay(source),
             Err(failure) => Log::new(Err(failure), self.arguments.registry.is_some()),
         };
+        if let Some(noted) = noted.filter(|_| log.failure().is_none()) {
+            noted.note(!log.is_replay());
+        }
         if let Some(conflict) = log.conflict() {
             return Err(conflict.clone().into_inconclusive());
         }

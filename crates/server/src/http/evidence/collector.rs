@@ -59,7 +59,12 @@ enum Reached {
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 enum Step {
     Proof(Digest, Reached),
-    List { subject: Digest, reached: Reached, after: Option<LeafIndex>, is_long: bool },
+    List {
+        subject: Digest,
+        reached: Reached,
+        after: Option<LeafIndex>,
+        is_long: bool,
+    },
     Entry(LeafIndex),
     /// The things that decide whether the statement in an entry stands.
     Follow(LeafIndex, Reached),
@@ -75,6 +80,7 @@ pub(super) struct Collector<N> {
     /// `None` if the log has no checkpoint that proves anything about subjects.
     prover: Option<Prover>,
     held: BTreeSet<u64>,
+    sends_receipts: bool,
     sends_tiles: bool,
     steps: VecDeque<Step>,
     planned: HashSet<Step>,
@@ -98,6 +104,7 @@ impl<N: HasEvidence> Collector<N> {
             log,
             prover: None,
             held: query.held.iter().copied().collect(),
+            sends_receipts: !query.undated,
             sends_tiles: query.size.is_none() || !query.trees.is_empty(),
             steps: VecDeque::new(),
             planned: HashSet::new(),
@@ -218,7 +225,11 @@ impl<N: HasEvidence> Collector<N> {
         Ok(())
     }
 
-    fn prove(&self, subject: &Digest, is_wanted: &dyn Fn() -> bool) -> Result<Option<ProvenSubject>, Problem> {
+    fn prove(
+        &self,
+        subject: &Digest,
+        is_wanted: &dyn Fn() -> bool,
+    ) -> Result<Option<ProvenSubject>, Problem> {
         let Some(prover) = &self.prover else { return Ok(None) };
         let proven = prover.prove(subject, MAX_ROWS, is_wanted).map_err(|error| problem(&error))?;
         proven.map_or(Ok(None), |proven| self.log.with_standing(subject, proven, MAX_ROWS))
@@ -247,12 +258,17 @@ impl<N: HasEvidence> Collector<N> {
             self.plan([Step::Follow(index, reached)]);
         } else if proven.entries > 0 {
             let is_long = proven.entries > 2 * FOLLOWED as u64;
-self.plan([Step::List { subject: *subject, reached, after: None, is_long }]);
+            self.plan([Step::List { subject: *subject, reached, after: None, is_long }]);
         }
         Ok(())
     }
 
-    fn add_list(&mut self, subject: &Digest, reached: Reached, after: Option<LeafIndex>) -> Result<(), Problem> {
+    fn add_list(
+        &mut self,
+        subject: &Digest,
+        reached: Reached,
+        after: Option<LeafIndex>,
+    ) -> Result<(), Problem> {
         let path = list_path(subject, after.map(LeafIndex::value));
         let after = after.max(self.log.last_hidden());
         let search = Search { subject: Some(*subject), after, limit: LIST_PAGE, ..Search::default() };
@@ -299,7 +315,7 @@ self.plan([Step::List { subject: *subject, reached, after: None, is_long }]);
         let Some(entry) = self.add_entry(index)? else { return Ok(()) };
         let Ok(Entry::Attestation(attestation)) = Entry::decode(&entry) else { return Ok(()) };
         self.plan([record_of(&Topic::Key(attestation.attestor().key().into()))]);
-        if !self.held.contains(&index.value()) {
+        if self.sends_receipts && !self.held.contains(&index.value()) {
             self.plan([Step::Receipt(leaf_hash(&entry))]);
         }
         if reached != Reached::AsWithdrawal {

@@ -159,7 +159,8 @@ fn checkpoint_before(reader: &LogReader, index: LeafIndex) -> Result<Option<Stri
 }
 
 fn prove_subject(log: &LogView, digest: &Digest, size: TreeSize) -> Result<Option<ListedSubject>, Problem> {
-    let proven = match Prover::at(&log.reader, Some(size)).and_then(|it| it.prove(digest, MAX_ROWS, &|| true)) {
+    let proven = match Prover::at(&log.reader, Some(size)).and_then(|it| it.prove(digest, MAX_ROWS, &|| true))
+    {
         Ok(Some(proven)) => proven,
         Ok(None) | Err(NoProof::NotCommitted(_)) => return Ok(None),
         Err(error) => return Err(Problem::internal(&error)),

@@ -20,7 +20,7 @@ use crate::{
         targets::{Request, Target, Targets},
     },
     rules::{
-        answers::limits::FILES_AT_ONCE,
+        answers::Need,
         assessment::{Assessment, unchecked},
         manifest::Endorsed,
     },
@@ -123,7 +123,9 @@ impl Survey {
     ) -> Result<(), Failure> {
         let Targets { list, walked, evidence, omissions, may_lack_files, .. } = &mut self.targets;
         let first = logs.first().ok_or_else(|| Failure::Usage("no log is pinned".into()))?;
-        if logs.len() == 1 {
+        // The questions about a single file can go with the poll.
+        let is_single = walked.is_empty() && matches!(list.as_slice(), [only] if !only.file.is_dir());
+        if logs.len() == 1 && !is_single {
             // Its later epochs are then known in time, and nothing is read twice.
             first.open()?;
         } else {
@@ -180,7 +182,7 @@ impl<'a> SharedMatcher<'a> {
         digest_at: &dyn Fn(usize) -> Option<Digest>,
         mut report: impl FnMut(Verdict),
     ) -> Result<(), Failure> {
-        let at_once = if self.logs.iter().any(PinnedLog::is_asked) { FILES_AT_ONCE } else { 1 };
+        let at_once = if self.logs.iter().any(PinnedLog::is_asked) { Need::FILES_AT_ONCE } else { 1 };
         let mut targets = list.iter().enumerate().peekable();
         while targets.peek().is_some() {
             let start = Instant::now();
@@ -216,7 +218,7 @@ impl<'a> SharedMatcher<'a> {
     /// Like [`views`](Self::views), with the later epochs that their logs know.
     fn opened_views(&mut self, target: &Target) -> Result<Vec<FileEvidence>, Failure> {
         let views = self.views(target);
-        Ok(if self.open(&views)? { self.views(target) } else { views })
+        Ok(if self.open(&target.file, &views)? { self.views(target) } else { views })
     }
 
     /// Returns the views of the logs from which the target has receipts. If none of them holds, that is only the log that
@@ -275,12 +277,13 @@ impl<'a> SharedMatcher<'a> {
     }
 
     /// Opens the logs of these views. Returns true if a history has grown, so that more receipts may hold.
-    fn open(&mut self, views: &[FileEvidence]) -> Result<bool, Failure> {
+    fn open(&mut self, file: &Path, views: &[FileEvidence]) -> Result<bool, Failure> {
         let mut has_grown = false;
         for view in views {
             let log = &self.logs[view.log];
             let known = log.verifier().anchor().epoch();
-            if log.open()?.0.anchor().epoch() > known {
+            let offline = || log.verifier().criteria.conclude(file, view.digest, view.assessments.clone());
+            if log.open_for(|| offline().first_needs(|_| true))?.0.anchor().epoch() > known {
                 self.endorsed[view.log].clear();
                 has_grown = true;
             }
@@ -328,7 +331,7 @@ fn fails_on_checkpoint(assessment: &Assessment) -> bool {
 }
 
 /// Hashes a pipe in advance, since it can't be read again for another log.
-fn hash_if_stream(target: &mut Target) {
+pub(super) fn hash_if_stream(target: &mut Target) {
     let is_stream = target.file.metadata().is_ok_and(|found| !found.is_file() && !found.is_dir());
     if is_stream && target.digest.is_none() && !target.named.is_empty() {
         target.digest = files::digest(&target.file).ok();

@@ -190,7 +190,12 @@ impl Anchor {
     /// Returns the remembered sizes at which a log must show its earlier roots.
     pub(crate) fn sizes_to_confirm(&self, shown: &Note) -> Vec<u64> {
         let shown = Signed::of(shown).map_or(0, |it| it.size());
-        self.seen().iter().map(Signed::size).filter(|size| (1..shown).contains(size)).collect()
+        self.remembered_sizes().into_iter().filter(|size| (1..shown).contains(size)).collect()
+    }
+
+    /// Returns the sizes of all remembered checkpoints.
+    pub(crate) fn remembered_sizes(&self) -> Vec<u64> {
+        self.seen().iter().map(Signed::size).collect()
     }
 
     /// Returns true if the memory proves a change of the council that this history lacks.

@@ -86,32 +86,25 @@ pub(super) fn gather(case: &Case, answered: &[Assessment], asked: Option<Asked<'
     wider
 }
 
+/// Returns the file's digest if a node may learn it before anything is known of its log.
+///
+/// The standing of keys can only permit more questions. But a later epoch can make a receipt hold that forbids this one.
+pub(super) fn digest_to_announce(case: &Case) -> Option<Digest> {
+    let federations = BTreeSet::new();
+    let mut inquiry = Inquiry::new(case, None, &federations);
+    for given in case.assessments.iter().filter(|given| !given.report.is_absent) {
+        inquiry.signers.insert(given.genuine.as_ref()?.verified.attestor.key().into());
+    }
+    inquiry.digest_to_ask(Way::Node)
+}
+
 fn inquire(
     case: &Case,
     answered: &[Assessment],
     asked: Option<Asked<'_>>,
     federations: &BTreeSet<FederationId>,
 ) -> Facts {
-    let (wants_type, min_authors) = (case.criteria.predicate_type.is_some(), case.criteria.min_authors);
-    let mut inquiry = Inquiry {
-        case,
-        answers: asked.and_then(|asked| asked.answers.ok()),
-        keys: asked.and_then(Asked::keys),
-        is_by_pack: asked.is_some_and(|asked| asked.way == Way::Pack),
-        federations,
-        facts: Facts { has_pins: case.criteria.has_pins(), wants_type, min_authors, ..Facts::default() },
-        candidates: BTreeMap::new(),
-        strangers: BTreeSet::new(),
-        strangers_unread: 0,
-        loose: BTreeMap::new(),
-        unsettled: RefCell::default(),
-        far_links: BTreeSet::new(),
-        signers: BTreeSet::new(),
-        read: BTreeSet::new(),
-        lacks_part: false,
-        is_silenced: false,
-    };
-
+    let mut inquiry = Inquiry::new(case, asked, federations);
     inquiry.note_failures();
     for (given, answered) in case.assessments.iter().zip(answered) {
         inquiry.add_receipt(given, answered);
@@ -139,7 +132,29 @@ fn share_dates(facts: &mut Facts) {
     }
 }
 
-impl Inquiry<'_> {
+impl<'a> Inquiry<'a> {
+    fn new(case: &'a Case, asked: Option<Asked<'a>>, federations: &'a BTreeSet<FederationId>) -> Self {
+        let (wants_type, min_authors) = (case.criteria.predicate_type.is_some(), case.criteria.min_authors);
+        Self {
+            case,
+            answers: asked.and_then(|asked| asked.answers.ok()),
+            keys: asked.and_then(Asked::keys),
+            is_by_pack: asked.is_some_and(|asked| asked.way == Way::Pack),
+            federations,
+            facts: Facts { has_pins: case.criteria.has_pins(), wants_type, min_authors, ..Facts::default() },
+            candidates: BTreeMap::new(),
+            strangers: BTreeSet::new(),
+            strangers_unread: 0,
+            loose: BTreeMap::new(),
+            unsettled: RefCell::default(),
+            far_links: BTreeSet::new(),
+            signers: BTreeSet::new(),
+            read: BTreeSet::new(),
+            lacks_part: false,
+            is_silenced: false,
+        }
+    }
+
     fn doubt(&mut self, doubt: Doubt, reason: impl Into<String>) {
         if self.facts.doubts.iter().all(|(known, _)| *known != doubt) {
             self.facts.doubts.push((doubt, reason.into()));

@@ -3,12 +3,11 @@
 use std::time::SystemTime;
 
 use jurat_api::counts;
-use jurat_log::withdrawal_subject;
 
 use crate::{
-    DatedBy, Failure, Log, Outcome, Verdict, Verifier,
+    DatedBy, Failure, Log, Verdict, Verifier,
     rules::{
-        answers::{Answers, Need},
+        answers::Answers,
         statement::unix_millis,
         verdict::{Asked, Way},
     },
@@ -22,16 +21,20 @@ impl Verifier {
     /// A node learns the digest even of a file without evidence at hand, though never that of a private one.
     ///
     /// The log must be at least as new as a file's pack. If its answer has gaps, or leaves out private files, the pack's bad
-    /// news stands. For a folder of more than 10 000 files, the log is replayed.
+    /// news stands.
     #[expect(clippy::needless_pass_by_value, reason = "the new verdict replaces it")]
     pub fn confirm(&self, verdict: Verdict, log: &Log, now: SystemTime) -> Verdict {
+        self.prefetch_for(std::slice::from_ref(&verdict), log);
+        self.confirm_in_view(&verdict, log, now)
+    }
+
+    /// Asks a log's node the first questions about some files together.
+    pub(super) fn prefetch_for(&self, verdicts: &[Verdict], log: &Log) {
         if let Ok(lookup) = &log.lookup
-            && verdict.outcome() != Outcome::Invalid
             && self.criteria.anchor.endorse(&lookup.log.note).is_ok()
         {
-            lookup.prefetch(first_needs(&verdict, lookup));
+            lookup.prefetch(verdicts.iter().flat_map(|it| it.first_needs(|receipt| lookup.reaches(receipt))));
         }
-        self.replay_if_needed(self.confirm_in_view(&verdict, log, now), log, now)
     }
 
     pub(crate) fn confirm_at_one_node(&self, verdict: Verdict, log: &Log, now: SystemTime) -> Verdict {
@@ -79,24 +82,4 @@ impl Verifier {
             "the pack belongs to another history than this log, although both are signed: keep it as evidence of a fork".into(),
         ))
     }
-}
-
-/// Returns the requests that follow from the receipts at hand. They name only what these receipts have published.
-fn first_needs(verdict: &Verdict, lookup: &Lookup) -> Vec<Need> {
-    let mut needs = Vec::new();
-    for genuine in verdict.wanted_receipts() {
-        let receipt = &genuine.verified;
-        if lookup.reaches(&receipt.endorsement.checkpoint) {
-            needs.extend(receipt.subject.sha256().map(Need::Proof));
-            needs.extend([
-                Need::Key(receipt.attestor.key().into()),
-                Need::List(withdrawal_subject(&genuine.attestation)),
-                Need::Tree(receipt.endorsement.checkpoint.size().value()),
-            ]);
-            if lookup.may_be_redacted(receipt.index.value()) {
-                needs.push(Need::Entry(receipt.index.value()));
-            }
-        }
-    }
-    needs
 }

@@ -2,11 +2,14 @@
 
 use std::{
     fmt,
-    sync::{Arc, Mutex, PoisonError},
+    sync::{
+        Arc, Mutex, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
     time::{Duration, Instant, SystemTime},
 };
 
-use crate::{Anchor, Log, Source, Verdict, Verifier, source::SharedSource};
+use crate::{Anchor, Log, Source, Verdict, Verifier, rules::Need, source::SharedSource};
 
 /// Time for which one replay serves further calls, since each reads the whole log.
 const REPLAY_LIFETIME: Duration = Duration::from_mins(1);
@@ -25,6 +28,8 @@ pub(crate) struct GivenLog {
     source: SharedSource,
     method: Method,
     last: Arc<Mutex<Option<Opened>>>,
+    /// True if the source has last proven the standing of keys, and so was asked and not replayed.
+    was_asked: Arc<AtomicBool>,
 }
 
 struct Opened {
@@ -36,7 +41,7 @@ struct Opened {
 
 impl GivenLog {
     pub(super) fn new(source: SharedSource, method: Method) -> Self {
-        Self { source, method, last: Arc::default() }
+        Self { source, method, last: Arc::default(), was_asked: Arc::default() }
     }
 
     /// Opens the log at its latest checkpoint.
@@ -45,10 +50,16 @@ impl GivenLog {
         match self.method {
             Method::Ask => verifier.ask_shared(source),
             Method::Replay => verifier.replay_shared(source),
-            Method::AskOrReplay => match verifier.ask_shared(source.clone()) {
-                log if log.failure().is_some() || log.proves_keys() => log,
-                _ => verifier.replay_shared(source),
-            },
+            Method::AskOrReplay => {
+                // A source that turns out to be replayed must have learnt nothing about a file.
+                if !self.was_asked.load(Ordering::Relaxed) {
+                    verifier.expected.clear();
+                }
+                let log = verifier.ask_shared(source.clone());
+                let is_asked = log.proves_keys();
+                self.was_asked.store(is_asked, Ordering::Relaxed);
+                if is_asked || log.failure().is_some() { log } else { verifier.replay_shared(source) }
+            }
         }
     }
 
@@ -81,11 +92,45 @@ impl Verifier {
         self
     }
 
-    /// Calls `judge` with an offline verifier that knows the log's epochs, and a function that confirms its verdicts.
-    pub(crate) fn with_open_log<T>(&self, judge: impl FnOnce(&Self, &dyn Fn(Verdict) -> Verdict) -> T) -> T {
-        let Some(given) = &self.log else { return judge(self, &|verdict| verdict) };
+    /// Has an offline verifier judge a file, and the log confirm the verdict. The file is judged first, so that its questions
+    /// go with the poll, and again if the log shows a later epoch.
+    pub(crate) fn judge_with_log<E>(
+        &self,
+        mut judge: impl FnMut(&Self) -> Result<Verdict, E>,
+    ) -> Result<Verdict, E> {
+        if self.log.is_none() {
+            return judge(self);
+        }
+        let first = judge(&self.discreet())?;
+        self.with_open_log(first.first_needs(|_| true), |verifier, log| {
+            let has_grown = verifier.anchor().epoch() > self.anchor().epoch();
+            let verdict = if has_grown { judge(verifier)? } else { first };
+            Ok(verifier.confirm_if_asked(vec![verdict], log).remove(0))
+        })
+    }
+
+    /// Confirms some verdicts if there is a log.
+    pub(crate) fn confirm_if_asked(&self, verdicts: Vec<Verdict>, log: Option<&Log>) -> Vec<Verdict> {
+        match log {
+            Some(log) => self.confirm_all(verdicts, log, SystemTime::now()),
+            None => verdicts,
+        }
+    }
+
+    fn discreet(&self) -> Self {
         let mut verifier = self.clone().offline();
         verifier.criteria.is_discreet = true;
+        verifier
+    }
+
+    /// Calls `judge` with the log, if there is one, and an offline verifier that knows its epochs.
+    pub(crate) fn with_open_log<T>(
+        &self,
+        needs: Vec<Need>,
+        judge: impl FnOnce(&Self, Option<&Log>) -> T,
+    ) -> T {
+        let Some(given) = &self.log else { return judge(self, None) };
+        let mut verifier = Self { expected: needs, ..self.discreet() };
         let kept = given.swap_last(None).filter(|last| last.at.elapsed() < REPLAY_LIFETIME);
         let opened = kept.unwrap_or_else(|| {
             let log = given.open(&mut verifier);
@@ -93,7 +138,7 @@ impl Verifier {
         });
         verifier.criteria.anchor.clone_from(&opened.anchor);
 
-        let result = judge(&verifier, &|verdict| verifier.confirm(verdict, &opened.log, SystemTime::now()));
+        let result = judge(&verifier, Some(&opened.log));
         if opened.log.is_replay && opened.log.failure().is_none() {
             given.swap_last(Some(opened));
         }

@@ -7,7 +7,7 @@ use jurat_os::threads::in_parallel;
 use crate::{
     Log, Outcome, Verdict, Verifier,
     rules::{
-        answers::{Answers, limits::OPEN_REQUESTS},
+        answers::{Answers, Need, limits::OPEN_REQUESTS},
         keys::Keys,
     },
     source::lookup::Lookup,
@@ -102,24 +102,21 @@ impl Verifier {
         best.verdict
     }
 
-    /// Reads the whole log for a folder that has more files than a node is asked about.
-    pub(crate) fn replay_if_needed(&self, verdict: Verdict, log: &Log, now: SystemTime) -> Verdict {
-        let Some(source) = log.source.as_ref().filter(|_| verdict.needs_replay()) else { return verdict };
-        let mut verifier = self.clone();
-        let replayed = verifier.replay_shared(source.clone());
-        verifier.confirm_at_one_node(verdict, &replayed, now)
-    }
-
-    /// Like [`confirm`](Self::confirm) for many files, about which a node is asked side by side. They keep their order.
+    /// Like [`confirm`](Self::confirm) for many files, about which a node is asked together. They keep their order.
+    #[expect(clippy::needless_pass_by_value, reason = "the new verdicts replace them")]
     pub fn confirm_all(&self, verdicts: Vec<Verdict>, log: &Log, now: SystemTime) -> Vec<Verdict> {
         let (Ok(lookup), view @ Some(_), 2..) = (&log.lookup, &log.view, verdicts.len()) else {
             return verdicts.into_iter().map(|verdict| self.confirm(verdict, log, now)).collect();
         };
-        let snapshot = lookup.snapshot();
-        let confirmed = in_parallel(OPEN_REQUESTS, verdicts, |verdicts| {
-            let log = Log { view: view.clone(), ..Log::new(snapshot.open(), false) };
-            verdicts.iter().map(|verdict| self.confirm_in_view(verdict, &log, now)).collect()
-        });
-        confirmed.into_iter().map(|verdict| self.replay_if_needed(verdict, log, now)).collect()
+        let confirm = |many: &[Verdict]| {
+            self.prefetch_for(many, log);
+            // The questions that remain are asked side by side.
+            let snapshot = lookup.snapshot();
+            in_parallel(OPEN_REQUESTS, Vec::from_iter(many), |verdicts| {
+                let log = Log { view: view.clone(), ..Log::new(snapshot.open(), false) };
+                verdicts.into_iter().map(|verdict| self.confirm_in_view(verdict, &log, now)).collect()
+            })
+        };
+        verdicts.chunks(Need::FILES_AT_ONCE).flat_map(confirm).collect()
     }
 }

@@ -1,5 +1,7 @@
-//! Entries that the reader has in receipts. Each saves a bundle, whose other 255 entries are usually somebody else's.
+//! Entries that the reader has in receipts, or that a node has sent singly. Each saves a bundle, whose other 255 entries are
+//! usually somebody else's.
 
+use jurat_api::evidence::{entry_path, proven_entry};
 use jurat_crypto::Digest;
 use jurat_log::{Attestation, Entry, Nodes as _, leaf_hash};
 
@@ -12,9 +14,22 @@ impl Lookup {
         self.at_hand.borrow_mut().insert(index, Entry::Attestation(attestation.clone()).encode());
     }
 
-    /// Returns false if the node's list of redactions was read, and lacks an entry.
+    /// Returns false if the node has sent an entry, or its list of redactions was read and lacks it.
     pub(crate) fn may_be_redacted(&self, index: u64) -> bool {
-        self.redactions.as_ref().is_none_or(|redactions| redactions.may_have(index))
+        !self.was_sent(index) && self.redactions.as_ref().is_none_or(|redactions| redactions.may_have(index))
+    }
+
+    /// Returns true if the node claims to have sent the entry at an index.
+    pub(crate) fn was_sent(&self, index: u64) -> bool {
+        self.cache.as_ref().is_some_and(|cache| cache.has(&entry_path(index, self.size())))
+    }
+
+    /// Returns the entry at an index, if the node has sent it with a proof that leads to the checkpoint.
+    pub(super) fn sent_entry(&self, index: u64) -> Option<Vec<u8>> {
+        let part = self.cache.as_ref()?.peek(&entry_path(index, self.size()))?;
+        let entry = proven_entry(&part, index, &self.log.checkpoint)?;
+        // Only a bundle's stand-ins are checked against the decisions that they name.
+        self.log.redaction(entry).is_none().then(|| entry.to_vec())
     }
 
     /// Returns true if the checkpoint has this leaf at an index. That takes a tile of hashes, but no bundle.

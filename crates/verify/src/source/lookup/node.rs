@@ -2,6 +2,7 @@
 
 use jurat_api::{
     RedactedEntry,
+    evidence::{LIST_PAGE, proof_path},
     log_json::{Found, FoundAttestation, ProvenSubject},
     url::escape,
 };
@@ -19,8 +20,6 @@ use crate::{
     source::SharedSource,
 };
 
-/// Maximum number of results that a node puts on one page.
-const MAX_PAGE: usize = 1000;
 /// Maximum number of pages without a result in one search. Each covers thousands of entries.
 const MAX_EMPTY_PAGES: usize = 1000;
 /// Number of results after which a search for the last ones gives up, since a node could send them for ever.
@@ -127,7 +126,7 @@ impl Node {
     ) -> Result<usize, Failure> {
         let (mut count, mut empty_pages) = (0, 0);
         while count < limit {
-            let wanted = (limit - count).min(MAX_PAGE);
+            let wanted = (limit - count).min(LIST_PAGE);
             let from = after.map_or_else(String::new, |after: u64| format!("&after={after}"));
             let page: Found = self.get(&format!("/api/v1/attestations?{query}&limit={wanted}{from}"))?;
             let mut hits: Vec<_> = page.attestations.into_iter().map(Hit::Served).collect();
@@ -155,7 +154,7 @@ impl Node {
 
     /// Like [`proof`](Self::proof), for the log at any certified size.
     pub(super) fn proof_at(&self, subject: &Digest, size: u64) -> Result<ProvenSubject, Failure> {
-        self.get(&format!("/api/v1/subjects/{subject}/proof?size={size}"))
+        self.get(&proof_path(subject, size))
     }
 
     /// Returns the entry about a subject if the node proves that there is exactly one. That is true of most files, and takes

@@ -1,15 +1,16 @@
-//! Parallel requests for responses that are about to be needed. They only fill the cache, so each response is still
+//! Requests for responses that are about to be needed. They only fill the cache, so each response is still
 //! checked where it is used.
 
 use std::collections::BTreeSet;
 
+use jurat_api::evidence::{EvidenceQuery, tiles_above};
 use jurat_council::standing::standing_subject;
 use jurat_crypto::Digest;
 use jurat_log::{Checkpoint, Fetch as _, MAX_ENTRY_BYTES, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize};
 use jurat_os::threads::in_parallel;
 use jurat_trust::{KeyBytes, standing::Topic};
 
-use super::{EntrySource, Lookup, Node, Prover};
+use super::{Cache, EntrySource, Lookup, Node, Prover, evidence};
 use crate::{
     Failure,
     rules::{
@@ -29,7 +30,7 @@ impl Need {
     /// Returns the work for this need in a log whose partial tiles of hashes are known.
     fn requests(self, size: TreeSize) -> Vec<Prefetch> {
         match self {
-            Self::Entry(index) => {
+            Self::Entry(index) | Self::Held(index) => {
                 let bundle = TileCoord::in_tree(TileKind::Entries, index / WIDTH, size);
                 let mut requests = Self::Tree(index).requests(size);
                 requests.extend(bundle.map(|tile| Prefetch::Tile { path: tile.path(), limit: BUNDLE_BYTES }));
@@ -38,9 +39,10 @@ impl Need {
             Self::Tree(leaf) => {
                 tiles_above(leaf, size).filter(|tile| tile.is_full()).map(Prefetch::of_hashes).collect()
             }
-            Self::Proof(subject) => vec![Prefetch::Proof(subject)],
+            Self::Proof(subject) | Self::Dated(subject) => vec![Prefetch::Proof(subject)],
             Self::List(subject) => vec![Prefetch::List(subject)],
             Self::Key(key) => vec![Prefetch::Key(key)],
+            Self::Start => vec![Prefetch::Proof(standing_subject(&Topic::Start))],
             Self::Receipt(leaf) => vec![Prefetch::Receipt(leaf)],
         }
     }
@@ -60,19 +62,67 @@ impl Prefetch {
     fn of_hashes(tile: TileCoord) -> Self {
         Self::Tile { path: tile.path(), limit: TILE_BYTES }
     }
+
+    fn is_in(&self, cache: &Cache) -> bool {
+        matches!(self, Self::Tile { path, .. } if cache.has(path))
+    }
 }
 
 impl Lookup {
-    /// Fetches independent things from a node in parallel.
+    /// Fetches independent things from a node: in a few requests, and then in parallel those that it has left out.
     pub fn prefetch(&self, needs: impl IntoIterator<Item = Need>) {
-        if !matches!(self.claims, EntrySource::Node) || self.has_prefetch_failed.get() {
+        let (EntrySource::Node, Some(cache), false) =
+            (&self.claims, &self.cache, self.has_prefetch_failed.get())
+        else {
             return;
-        }
-        let requests: BTreeSet<_> = needs.into_iter().flat_map(|need| self.requests_for(need)).collect();
-        if requests.len() < 2 {
-            return;
+        };
+        let is_open = |need: &Need| match need {
+            Need::Key(key) if self.keys.records.as_ref().is_none_or(|records| records.has_asked(key)) => {
+                false
+            }
+            _ => !need.has_come(cache, self.size()),
+        };
+        let mut needs: Vec<_> = needs.into_iter().filter(is_open).collect();
+        if cache.offers_evidence() {
+            self.fetch_evidence(cache, &needs);
+            needs.retain(is_open);
         }
 
+        let mut requests: BTreeSet<_> = BTreeSet::new();
+        let mut bundles = BTreeSet::new();
+        for need in needs {
+            if let Need::Entry(index) | Need::Held(index) = need {
+                bundles.insert(index / WIDTH);
+                if bundles.len() > Need::ENTRIES_AT_ONCE {
+                    continue;
+                }
+            }
+            requests.extend(self.requests_for(need).into_iter().filter(|request| !request.is_in(cache)));
+        }
+        if requests.len() > 1 && !self.has_prefetch_failed.get() {
+            self.fetch_singly(requests);
+        }
+    }
+
+    /// Asks all questions in a few requests. The tiles go singly beside them, so that none comes twice.
+    fn fetch_evidence(&self, cache: &Cache, needs: &[Need]) {
+        let trees = needs.iter().filter(|need| matches!(need, Need::Tree(_)));
+        let tiles: BTreeSet<_> = trees.flat_map(|need| need.requests(self.log.size())).collect();
+        let queries = evidence::queries(needs, Some(self.size()));
+        let mut requests: Vec<Result<EvidenceQuery, Prefetch>> = queries.into_iter().map(Ok).collect();
+        requests.extend(tiles.into_iter().filter(|tile| !tile.is_in(cache)).map(Err));
+
+        let tiles = &self.log.source;
+        let succeeds = |request: &Result<_, _>| match request {
+            Ok(query) => !cache.offers_evidence() || cache.ask_for_evidence(query).is_ok(),
+            Err(Prefetch::Tile { path, limit }) => tiles.clone().fetch(path, *limit).is_ok(),
+            Err(_) => true,
+        };
+        let successes = in_parallel(OPEN_REQUESTS, requests, |some| vec![some.iter().all(succeeds)]);
+        self.has_prefetch_failed.set(successes.contains(&false));
+    }
+
+    fn fetch_singly(&self, requests: BTreeSet<Prefetch>) {
         let node = &self.node;
         let tiles = &self.log.source;
         let checkpoint = &self.log.checkpoint;
@@ -100,9 +150,8 @@ impl Lookup {
                 Vec::new()
             }
             Need::Entry(index) if self.is_offered(index) => Need::Tree(index).requests(self.log.size()),
-            Need::Key(key) if self.keys.records.as_ref().is_none_or(|records| records.has_asked(&key)) => {
-                Vec::new()
-            }
+            Need::Held(index) if !self.may_be_redacted(index) => Vec::new(),
+            Need::Held(index) => self.requests_for(Need::Entry(index)),
             _ => need.requests(self.log.size()),
         }
     }
@@ -113,7 +162,13 @@ impl Lookup {
 ///
 /// The first request of each need goes with them, as far as all fit into one round trip. Returns false if one of those
 /// has failed.
-pub(super) fn for_opening(tiles: &Tiles, node: &Node, note: &Note, needs: &[Need]) -> Result<bool, Failure> {
+pub(super) fn for_opening(
+    cache: &Cache,
+    tiles: &Tiles,
+    node: &Node,
+    note: &Note,
+    needs: &[Need],
+) -> Result<bool, Failure> {
     let Ok(checkpoint) = Checkpoint::parse(note.text()) else { return Ok(true) };
     let size = checkpoint.size();
     let start = standing_subject(&Topic::Start);
@@ -133,21 +188,16 @@ pub(super) fn for_opening(tiles: &Tiles, node: &Node, note: &Note, needs: &[Need
 
     let mut requests: BTreeSet<_> = tiles_above(size.value(), size).map(Prefetch::of_hashes).collect();
     requests.insert(Prefetch::Proof(start));
-    for request in needs.iter().flat_map(|need| need.requests(size)) {
+    let open = needs.iter().filter(|need| !need.has_come(cache, size.value()) && !cache.offers_evidence());
+    for request in open.flat_map(|need| need.requests(size)) {
         if requests.len() < OPEN_REQUESTS {
             requests.insert(request);
         }
     }
+    requests.retain(|request| !request.is_in(cache));
     let results = in_parallel(OPEN_REQUESTS, Vec::from_iter(&requests), |some| {
         // A thread stops at its first failure, since each may take a timeout.
         vec![some.into_iter().map(fetch).find(|result| *result != Ok(true)).unwrap_or(Ok(true))]
     });
     results.into_iter().try_fold(true, |all, result| Ok(all & result?))
-}
-
-/// Returns the tiles of hashes between a leaf's position and the root.
-fn tiles_above(leaf: u64, size: TreeSize) -> impl Iterator<Item = TileCoord> {
-    (0..7).filter_map(move |level: u8| {
-        TileCoord::in_tree(TileKind::Hashes(level), leaf / WIDTH.pow(u32::from(level) + 1), size)
-    })
 }

@@ -6,10 +6,13 @@ use jurat_crypto::Digest;
 use jurat_log::{Note, UnixMillis};
 use jurat_os::threads::in_parallel;
 
-use super::{Bundles, EntrySource, Lookup, Node, Redactions};
+use super::{Bundles, Cache, EntrySource, Lookup, Node, Redactions};
 use crate::{
     Failure,
-    rules::{answers::limits::OPEN_REQUESTS, verdict::copies::CopyCache},
+    rules::{
+        answers::{Need, limits::OPEN_REQUESTS},
+        verdict::copies::CopyCache,
+    },
     source::{
         SharedSource,
         tiles::{OpenedLog, Tiles},
@@ -28,6 +31,7 @@ pub(crate) struct Snapshot {
     setback: Option<Failure>,
     proves_keys: bool,
     bundles: Arc<Bundles>,
+    cache: Option<Arc<Cache>>,
     redactions: Option<Arc<Redactions>>,
     copies: Arc<CopyCache>,
     has_prefetch_failed: bool,
@@ -46,6 +50,7 @@ impl Snapshot {
             superseded: self.superseded,
             setback: self.setback.clone(),
             bundles: self.bundles.clone(),
+            cache: self.cache.clone(),
             redactions: self.redactions.clone(),
             copies: self.copies.clone(),
             has_prefetch_failed: self.has_prefetch_failed.into(),
@@ -67,6 +72,7 @@ impl Lookup {
             setback: self.setback.clone(),
             proves_keys: self.keys.records.is_some(),
             bundles: self.bundles.clone(),
+            cache: self.cache.clone(),
             redactions: self.redactions.clone(),
             copies: self.copies.clone(),
             has_prefetch_failed: self.has_prefetch_failed.get(),
@@ -74,13 +80,18 @@ impl Lookup {
         }
     }
 
-    /// Fetches side by side all answers that `rehearse` needs about each subject, so that later questions needn't wait.
+    /// Fetches the answers about some subjects, so that later questions needn't wait. If the node doesn't send them
+    /// together, `rehearse` asks about each, side by side.
     pub(crate) fn prefetch_with(
         &self,
         subjects: &[Digest],
         rehearse: impl Fn(&Self, &Digest) -> Option<()> + Sync,
     ) {
-        if subjects.len() < 2 {
+        let offers_evidence = || self.cache.as_deref().is_some_and(Cache::offers_evidence);
+        if offers_evidence() {
+            self.prefetch(subjects.iter().copied().map(Need::Dated));
+        }
+        if subjects.len() < 2 || offers_evidence() {
             return;
         }
         let snapshot = self.snapshot();

@@ -1,15 +1,16 @@
 //! The poll that ranks the nodes of a log for a view.
 //!
-//! All of the user's nodes are asked for their checkpoints, which tells them nothing about the question. The largest one
+//! All of the user's nodes are asked for their checkpoints, and only the first also gets the question. The largest one
 //! that the anchor accepts is the target. Dates don't choose it, since an old checkpoint can be cosigned again.
 
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
-    time::{Duration, SystemTime},
+    time::Duration,
 };
 
-use jurat_client::{Client, ClientError, Lapse, Line, Request, Role};
+use jurat_api::evidence::EvidenceQuery;
+use jurat_client::{Client, ClientError, Lapse, Line, Role};
 use jurat_council::CouncilHistory;
 use jurat_log::{Checkpoint, Note};
 use tokio::{
@@ -17,13 +18,10 @@ use tokio::{
     time::{Instant, sleep, timeout_at},
 };
 
+use super::offer::{Head, Offer, is_foreign};
 use crate::{
     Anchor, Failure, Location,
-    rules::statement::unix_millis,
-    source::{
-        lookup::is_stale,
-        view::{Candidate, Ranking},
-    },
+    source::view::{Candidate, Ranking},
 };
 
 /// Time that the other nodes get once one has answered.
@@ -43,19 +41,6 @@ const ROUND_TRIPS: u32 = 4;
 /// Time for which a silent node is not awaited again, so that the steps of one command wait for it only once.
 const SILENCE: Duration = Duration::from_secs(10);
 
-/// A node's unchecked account of its log.
-struct Offer {
-    history: Option<CouncilHistory>,
-    note: Option<Note>,
-}
-
-/// A checkpoint that the anchor accepts. The better one is the greater.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Head {
-    size: u64,
-    is_fresh: bool,
-}
-
 /// The state of a node, in the order in which nodes are asked.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum NodeRank {
@@ -71,6 +56,8 @@ struct Poll<'a> {
     location: &'a Location,
     client: &'a Client,
     anchor: Option<&'a Anchor>,
+    /// The user's first node, with the questions that it gets.
+    opening: Option<(usize, EvidenceQuery)>,
     requests: JoinSet<(usize, Result<Offer, ClientError>)>,
     /// The nodes that were asked, each with its answer once that has come.
     offers: BTreeMap<usize, Option<Result<Offer, ClientError>>>,
@@ -91,6 +78,7 @@ pub(super) async fn rank(
     location: &Location,
     client: &Client,
     anchor: Option<&Anchor>,
+    opening: Option<EvidenceQuery>,
 ) -> Result<Ranking, Failure> {
     let servers = client.servers();
     let own = servers.with_role(Role::Own);
@@ -102,6 +90,7 @@ pub(super) async fn rank(
         location,
         client,
         anchor,
+        opening: own.first().copied().zip(opening),
         requests: JoinSet::new(),
         offers: BTreeMap::new(),
         heads: BTreeMap::new(),
@@ -136,7 +125,7 @@ impl Poll<'_> {
     /// Has nothing to compare, but saves a round trip if the caller needs both the history and the checkpoint.
     async fn of_only_node(mut self) -> Result<Ranking, Failure> {
         if self.anchor.and_then(Anchor::history).is_some() {
-            let offer = Offer::fetch(self.client, self.anchor.cloned()).await?;
+            let offer = Offer::fetch(self.client, self.anchor, self.opening_at(0)).await?;
             self.offers.insert(0, Some(Ok(offer)));
             self.judge();
             self.await_remembered().await;
@@ -144,6 +133,10 @@ impl Poll<'_> {
         }
         let only = self.candidate(0, 0, self.client, self.best());
         Ok(Ranking { histories: self.offered_histories(), is_empty: self.is_empty(), ..Ranking::of(only) })
+    }
+
+    fn opening_at(&self, node: usize) -> Option<&EvidenceQuery> {
+        self.opening.as_ref().filter(|(first, _)| *first == node).map(|(_, opening)| opening)
     }
 
     fn offered_histories(&self) -> Vec<CouncilHistory> {
@@ -167,6 +160,9 @@ impl Poll<'_> {
             && target.is_some_and(|head| head.size > 0)
         {
             candidate.note.get_or_init(|| note.clone());
+            if let Some(evidence) = &offer.evidence {
+                candidate.cache.add_evidence(evidence);
+            }
         }
         candidate
     }
@@ -199,11 +195,11 @@ impl Poll<'_> {
 
     fn request(&mut self, node: usize, delay: Duration) {
         let client = self.client.among(self.client.servers().only(node));
-        let anchor = self.anchor.cloned();
+        let (anchor, opening) = (self.anchor.cloned(), self.opening_at(node).cloned());
         self.offers.entry(node).or_default();
         self.requests.spawn(async move {
             sleep(delay).await;
-            (node, Offer::fetch(&client, anchor).await)
+            (node, Offer::fetch(&client, anchor.as_ref(), opening.as_ref()).await)
         });
     }
 
@@ -367,50 +363,4 @@ impl Poll<'_> {
             is_empty: self.is_empty(),
         })
     }
-}
-
-impl Offer {
-    async fn fetch(node: &Client, mut anchor: Option<Anchor>) -> Result<Self, ClientError> {
-        let (history, certified) = tokio::join!(
-            node.send(Request::get("/api/v1/council")),
-            node.send(Request::get("/checkpoint?certified"))
-        );
-        let mut offer = Self {
-            history: history.ok().and_then(|answer| CouncilHistory::from_json(&answer.body).ok()),
-            note: Note::parse(&certified?.body).ok(),
-        };
-        if let Some((anchor, history)) = anchor.as_mut().zip(offer.history.clone()) {
-            let _ = anchor.extend(history);
-        }
-        // Only the other checkpoint has the cosignatures of outside witnesses, and a published copy may have no other.
-        if offer.head(anchor.as_ref()).is_none() {
-            offer.note = Note::parse(&node.send(Request::get("/checkpoint")).await?.body).ok().or(offer.note);
-        }
-        Ok(offer)
-    }
-
-    fn head(&self, anchor: Option<&Anchor>) -> Option<Head> {
-        let note = self.note.as_ref()?;
-        let checkpoint = Checkpoint::parse(note.text()).ok()?;
-        let size = checkpoint.size().value();
-        // A size that nobody can check is no reason to leave the user's order.
-        let Some(anchor) = anchor else { return Some(Head { size: 0, is_fresh: true }) };
-        if !anchor.has_origin(checkpoint.origin().as_str())
-            || self.history.as_ref().is_some_and(|history| is_foreign(history, anchor))
-        {
-            return None;
-        }
-
-        // Nobody cosigns the checkpoint of an empty log.
-        if size == 0 {
-            return Some(Head { size, is_fresh: anchor.size_at_last_change().is_none() });
-        }
-        let recency = anchor.recency(&anchor.endorse(note).ok()?.0);
-        let is_old = recency.time.is_some_and(|time| is_stale(time, unix_millis(SystemTime::now())));
-        Some(Head { size, is_fresh: !is_old && recency.superseded.is_none() })
-    }
-}
-
-fn is_foreign(history: &CouncilHistory, anchor: &Anchor) -> bool {
-    anchor.history().is_some_and(|known| known.genesis().network() != history.genesis().network())
 }

@@ -20,6 +20,9 @@ use crate::{
     },
 };
 
+/// Size of the statements whose keys and fates are fetched together, in bytes.
+const BYTES_AT_ONCE: usize = 2 << 20;
+
 impl Inquiry<'_> {
     /// Reads the entries about a subject that are not at hand. Returns false if some may be missing.
     pub(super) fn read_list(
@@ -35,11 +38,19 @@ impl Inquiry<'_> {
         }
         let (mut indexes, mut gap) = self.entries_to_read(answers, subject, about, preferred, at_hand);
         indexes.retain(|index| !at_hand.contains(index));
-        for some in indexes.chunks(Need::ENTRIES_AT_ONCE) {
+        let mut unread = answers.reading(&indexes).peekable();
+        while unread.peek().is_some() {
             let mut statements = Vec::new();
-            for index in answers.reading(some) {
+            let mut bytes = 0;
+            while bytes < BYTES_AT_ONCE
+                && statements.len() < Need::FILES_AT_ONCE
+                && let Some(index) = unread.next()
+            {
                 match self.read_entry(answers, index, subject) {
-                    Ok(statement) => statements.extend(statement),
+                    Ok(statement) => {
+                        bytes += statement.as_ref().map_or(0, |it| it.attestation.payload().len());
+                        statements.extend(statement);
+                    }
                     Err(failure) => gap = gap.or(Some(failure)),
                 }
             }

@@ -8,11 +8,7 @@ use jurat_trust::KeyBytes;
 use super::{About, Inquiry};
 use crate::rules::{
     account::links::Tie,
-    advice::Advice,
-    answers::{
-        Answers, Need, lacked_by_pack,
-        limits::{FILES_AT_ONCE, MAX_LISTED},
-    },
+    answers::{Answers, Need, lacked_by_pack},
     outcome::Doubt,
     statement::Statement,
     verdict::{Asked, Case, Way},
@@ -97,7 +93,7 @@ impl Inquiry<'_> {
         at_hand: &BTreeSet<u64>,
     ) -> bool {
         let parts: Vec<_> = parts.iter().copied().collect();
-        parts.chunks(FILES_AT_ONCE).all(|parts| {
+        parts.chunks(Need::FILES_AT_ONCE).all(|parts| {
             // The file's own statement often is the only one about its other sizes, but never about a folder's files.
             let need = if self.case.digest.is_some() { Need::Proof } else { Need::List };
             answers.prefetch(parts.iter().copied().map(need).collect());
@@ -127,15 +123,6 @@ impl Inquiry<'_> {
         let listed = parts.len();
         parts.retain(|part| !self.is_private_part(part));
         self.lacks_part |= parts.len() < listed;
-        if parts.len() > MAX_LISTED {
-            self.facts.has_too_many_parts = true;
-            let replay = Advice::Replay;
-            self.doubt(
-                Doubt::Incomplete,
-                format!("a node is asked about at most {MAX_LISTED} files of a folder; {replay}"),
-            );
-            return BTreeSet::new();
-        }
         parts
     }
 
@@ -158,7 +145,7 @@ impl Inquiry<'_> {
     }
 
     /// Returns the file's digest, unless asking about it could tell a node a secret.
-    fn digest_to_ask(&mut self, way: Way) -> Option<Digest> {
+    pub(super) fn digest_to_ask(&mut self, way: Way) -> Option<Digest> {
         let Case { file, assessments, .. } = self.case;
         let digest = self.case.digest?;
         // The receipt of a manifest, even of a public one, has only the manifest's digest.
