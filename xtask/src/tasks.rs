@@ -144,7 +144,7 @@ pub(crate) const TASKS: &[Task] = &[
     },
     Task {
         name: "bench",
-        arguments: "[--quick] [--profiled] [NAME]... | --commit [scale]",
+        arguments: "[--quick] [--profiled] [NAME]... | --commit [interfaces | scale]",
         about: "the benchmarks in tests/bench, beside the committed figures; --quick for an answer within minutes, --profiled for nodes built with a profile, --commit for a new record",
         run: Run::Steps(bench),
     },

@@ -114,7 +114,7 @@ export function fileRows(council, costs) {
       for (let at = 1; at < statements; at += 1) attest(paths, `--caption ${at} -o ${newName()}`);
       return paths;
     }
-    return reading("find", { label: `${statements} statements`, repeats }, captioned, {
+    return reading("find", { label: `${statements} statement${statements > 1 ? "s" : ""}`, repeats }, captioned, {
       client: sending + hashing(FILE) + statements * check,
       nodes: sending,
     });
