@@ -8,6 +8,7 @@ import { goTo, launch, open } from "../../page/test/browser.js";
 const REPEATS = 5;
 /** Time for the browser to finish drawing a page that it has loaded. */
 const SETTLING_MS = 300;
+const TIMEOUT_MS = 600_000;
 const EMPTY_PAGE = `<input type="file" onchange="this.files[0].text().then(() => document.body.append('done'))">`;
 
 export async function startPages(council) {
@@ -15,6 +16,7 @@ export async function startPages(council) {
   const browser = await launch();
   const session = await browser.newBrowserCDPSession();
   const { page } = await open(browser, council.url);
+  page.setDefaultTimeout(TIMEOUT_MS);
 
   async function secondsByProcess() {
     const { processInfo } = await session.send("SystemInfo.getProcessInfo");

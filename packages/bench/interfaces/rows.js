@@ -6,9 +6,9 @@ import { copyOf, LARGE_PHOTO, megapixels, photo, SMALL_PHOTO } from "./photos.js
 import { logSize, submit } from "./requests.js";
 
 /** Number of calls with a small input. */
-const REPEATS = 100;
+const REPEATS = 50;
 const FILE = { label: "1 KB", files: 1, bytes: 1e3, repeats: REPEATS };
-const FOLDER = { label: "500 files", files: 500, bytes: 1e3, repeats: 1 };
+const FOLDER = { label: "200 files", files: 200, bytes: 1e3, repeats: 1 };
 const LARGE_FILE = { label: "100 MB", files: 1, bytes: 1e8, repeats: 1 };
 /** The approximate size of an entry. */
 const ENTRY_MEGABYTES = 400 / 1e6;
