@@ -137,28 +137,34 @@ impl RowReader {
         let source = (width as usize, height as usize);
         let scale = (KEPT_SIDE_PIXELS as f64 / f64::from(width.max(height))).min(1.0);
         let kept = (pixels(f64::from(width) * scale), pixels(f64::from(height) * scale));
-        let brightness = Averager::new(source, hashed_size(source.0, source.1), |mean| mean as u32);
-        let colours = array::from_fn(|_| Averager::new(source, kept, |mean| (mean + 0.5) as u8));
+        let brightness = Averager::new(source, hashed_size(source.0, source.1));
+        let colours = array::from_fn(|_| Averager::new(source, kept));
         Self { width, height, brightness, colours }
     }
 
     /// Takes whole rows. A pixel has 1 to 4 bytes: grey, grey with opacity, RGB or RGBA.
     pub(crate) fn add_rows(&mut self, rows: &[u8], pixel_bytes: usize) {
+        match pixel_bytes {
+            1 => self.add_pixels(rows, |[grey]| [grey; 3]),
+            2 => self.add_pixels(rows, |[grey, opacity]| [on_white(grey, opacity); 3]),
+            3 => self.add_pixels(rows, |colour| colour),
+            _ => self.add_pixels(rows, |[red, green, blue, opacity]| {
+                [on_white(red, opacity), on_white(green, opacity), on_white(blue, opacity)]
+            }),
+        }
+    }
+
+    fn add_pixels<const BYTES: usize>(&mut self, rows: &[u8], colour_of: impl Fn([u8; BYTES]) -> [u8; 3]) {
         let width = self.width as usize;
         let mut channels = [vec![0; width], vec![0; width], vec![0; width]];
         let mut light = vec![0; width];
-        for row in rows.chunks_exact(pixel_bytes * width) {
-            for x in 0..width {
-                let [red, green, blue] = match row[x * pixel_bytes..][..pixel_bytes] {
-                    [grey] => [grey; 3],
-                    [grey, opacity] => [on_white(grey, opacity); 3],
-                    [red, green, blue, opacity] => {
-                        [on_white(red, opacity), on_white(green, opacity), on_white(blue, opacity)]
-                    }
-                    ref colour => [colour[0], colour[1], colour[2]],
-                };
-                [channels[0][x], channels[1][x], channels[2][x]] = [red, green, blue];
-                light[x] = luma(red, green, blue);
+        for row in rows.as_chunks().0.chunks_exact(width) {
+            let [red, green, blue] = &mut channels;
+            for (((&pixel, red), green), blue) in row.iter().zip(red).zip(green).zip(blue) {
+                [*red, *green, *blue] = colour_of(pixel);
+            }
+            for (light, luma) in light.iter_mut().zip(lumas(&channels[0], &channels[1], &channels[2])) {
+                *light = luma;
             }
             self.brightness.add_row(&light);
             for (averager, channel) in self.colours.iter_mut().zip(&channels) {
@@ -174,9 +180,8 @@ impl RowReader {
         let colours = [red?, green?, blue?].map(|channel| channel.upright(orientation));
 
         let [red, green, blue] = &colours;
-        let grey = Plane::from_fn(red.width, red.height, |x, y| {
-            ((luma(red.at(x, y), green.at(x, y), blue.at(x, y)) + 500) / 1000) as u8
-        });
+        let levels = lumas(&red.values, &green.values, &blue.values).map(|luma| ((luma + 500) / 1000) as u8);
+        let grey = Plane { width: red.width, height: red.height, values: levels.collect() };
         let small = grey.resample(Area::WHOLE, grey.width.div_ceil(4), grey.height.div_ceil(4));
         let greys = [grey, small.map(|level| (level + 0.5) as u8)];
 
@@ -199,8 +204,9 @@ fn on_white(value: u8, opacity: u8) -> u8 {
     255 - ((u16::from(255 - value) * u16::from(opacity) + 127) / 255) as u8
 }
 
-/// Returns the brightness in thousandths of a level.
-#[inline]
-fn luma(red: u8, green: u8, blue: u8) -> u32 {
-    299 * u32::from(red) + 587 * u32::from(green) + 114 * u32::from(blue)
+/// Returns the brightness of each pixel, in thousandths of a level.
+fn lumas(red: &[u8], green: &[u8], blue: &[u8]) -> impl Iterator<Item = u32> {
+    let pixels = red.iter().zip(green).zip(blue);
+    pixels
+        .map(|((&red, &green), &blue)| 299 * u32::from(red) + 587 * u32::from(green) + 114 * u32::from(blue))
 }
