@@ -13,12 +13,13 @@ mod required_flags;
 mod shared;
 
 use std::{
+    ffi::OsString,
     io::{self, Write},
     process::ExitCode,
 };
 
 use clap::{
-    CommandFactory, FromArgMatches, Parser, Subcommand,
+    Args, CommandFactory, FromArgMatches, Parser, Subcommand,
     error::{ContextKind, ContextValue},
 };
 use jurat_verify::Failure;
@@ -39,6 +40,13 @@ use shared::{
 struct Arguments {
     #[command(subcommand)]
     command: Command,
+    #[command(flatten)]
+    global: GlobalFlags,
+}
+
+#[derive(Debug, Args)]
+#[group(skip)]
+struct GlobalFlags {
     /// Print JSON, one object per line; see docs/json.md
     #[arg(long, global = true)]
     json: bool,
@@ -128,7 +136,7 @@ pub fn main() -> ExitCode {
     jurat_os::runtime::survive_file_size_limit();
     jurat_os::waits::observe(files::attest::interruption::tell_wait);
     let context = &context;
-    let output = Output::new(arguments.json);
+    let output = Output::new(arguments.global.json);
     let run = || match &arguments.command {
         Command::Use(arguments) => files::r#use::run(context, arguments, output),
         Command::Demo(arguments) => node::demo::run(arguments, output),
@@ -195,12 +203,9 @@ pub fn main() -> ExitCode {
 
 /// Parses the typed arguments, and then resolves the defaults of the environment and the user.
 fn read_arguments() -> Result<(Arguments, clap::ArgMatches, Context), clap::Error> {
-    let mut command = without_empty_variables(command());
-    let mut words: Vec<_> = std::env::args_os().collect();
-    if cfg!(windows) {
-        words = shared::wildcards::expand(shared::wildcards::named_command(&command, &words), words);
-    }
-    let matches = command.try_get_matches_from_mut(&words)?;
+    // Help and errors always come from the whole tree.
+    let parsed = std::env::args_os().nth(1).and_then(|name| parse(only_command(name.to_str()?)?).ok());
+    let (command, words, matches) = parsed.map_or_else(|| parse(command()), Ok)?;
     let typed = Typed::new(&command, &matches);
     let defaults = Defaults::read_for(&typed)?;
 
@@ -212,6 +217,35 @@ fn read_arguments() -> Result<(Arguments, clap::ArgMatches, Context), clap::Erro
     let invocation = defaults.resolve(&typed, &words);
     let known = network::other_nodes(&typed, &defaults, &invocation);
     Ok((Arguments::from_arg_matches(&matches)?, matches, Context::new(defaults, invocation, known)))
+}
+
+/// Matches this process's words against a tree of commands. Returns the tree and the words as they were used.
+fn parse(command: clap::Command) -> Result<(clap::Command, Vec<OsString>, clap::ArgMatches), clap::Error> {
+    let mut command = without_empty_variables(command);
+    let mut words: Vec<_> = std::env::args_os().collect();
+    if cfg!(windows) {
+        words = shared::wildcards::expand(shared::wildcards::named_command(&command, &words), words);
+    }
+    let matches = command.try_get_matches_from_mut(&words)?;
+    Ok((command, words, matches))
+}
+
+/// Returns a tree with one command, if scripts run that for each file. Building all commands takes longer than checking
+/// a receipt.
+fn only_command(name: &str) -> Option<clap::Command> {
+    let command = match name {
+        "attest" => files::attest::Arguments::augment_args(clap::Command::new("attest")),
+        "verify" => files::verify::Arguments::augment_args(clap::Command::new("verify")),
+        "withdraw" => files::withdraw::Arguments::augment_args(clap::Command::new("withdraw")),
+        "find" => files::find::Arguments::augment_args(clap::Command::new("find")),
+        "pack" => files::pack::Arguments::augment_args(clap::Command::new("pack")),
+        _ => return None,
+    };
+    Some(with_shared_flags(GlobalFlags::augment_args(clap::Command::new("jurat").subcommand(command))))
+}
+
+fn with_shared_flags(command: clap::Command) -> clap::Command {
+    network::with_proxy_flag(confirmation::with_flag(command, ""), "")
 }
 
 /// Treats empty environment variables as not set: Compose files and CI set a variable without a value to the
@@ -262,8 +296,7 @@ fn runtime() -> Result<tokio::runtime::Runtime, Failure> {
 /// Returns all commands, for tests that read their help.
 #[must_use]
 pub fn command() -> clap::Command {
-    let command = Arguments::command().version(jurat_engine::version());
-    let command = network::with_proxy_flag(confirmation::with_flag(command, ""), "");
+    let command = with_shared_flags(Arguments::command().version(jurat_engine::version()));
     program::help::group(program::help::sort_flags(command))
 }
 
@@ -272,6 +305,20 @@ mod tests {
     #[test]
     fn arguments_do_not_collide() {
         super::command().debug_assert();
+    }
+
+    #[test]
+    fn a_command_has_the_same_arguments_alone_as_in_the_whole_tree() {
+        let arguments = |tree: &clap::Command, name: &str| {
+            let all = tree.get_arguments().chain(tree.find_subcommand(name).unwrap().get_arguments());
+            all.map(|argument| argument.get_id().to_string()).collect::<std::collections::BTreeSet<_>>()
+        };
+        let whole = super::command();
+        for name in whole.get_subcommands().map(clap::Command::get_name) {
+            if let Some(alone) = super::only_command(name) {
+                assert_eq!(arguments(&alone, name), arguments(&whole, name), "{name}");
+            }
+        }
     }
 
     #[test]
