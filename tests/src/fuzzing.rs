@@ -14,6 +14,7 @@ mod configuration;
 mod councils;
 mod data_tiles;
 mod entries;
+mod evidence;
 mod exchange;
 mod files;
 mod fixtures;
@@ -171,6 +172,7 @@ pub const TARGETS: &[Target] = &[
     Target { name: "tile", body: tiles::tile, seeds: tiles::tile_seeds, memory: DECODER },
     Target { name: "bundle", body: tiles::bundle, seeds: tiles::bundle_seeds, memory: DECODER },
     Target { name: "proof", body: tiles::proof, seeds: tiles::proof_seeds, memory: DECODER },
+    Target { name: "evidence_parts", body: evidence::response, seeds: evidence::seeds, memory: DECODER },
     Target {
         name: "subject_proof",
         body: subjects::subject_proof,

@@ -23,6 +23,7 @@ const OPERATIONS: &str = "/api/v1/operations";
 const ADD_CHECKPOINT: &str = "/add-checkpoint";
 const UNDATED: &str = "/api/v1/undated-cosignatures";
 const SUBJECT: &str = "/api/v1/subjects/{sha256}/proof";
+const EVIDENCE: &str = "/api/v1/evidence";
 const LEAF: &str = "00000000000000000000000000000000000000000000000000000000000000ff";
 
 /// A described path, with an answer to compare it with.
@@ -167,6 +168,9 @@ fn what_is_described_is_what_is_answered() {
         get(SUBJECT, &format!("/api/v1/subjects/{LEAF}/proof")),
         get(SUBJECT, &format!("/api/v1/subjects/{LEAF}/proof?size=1000")),
         get(SUBJECT, "/api/v1/subjects/x/proof"),
+        get(EVIDENCE, &format!("{EVIDENCE}?subjects={LEAF}")),
+        get(EVIDENCE, &format!("{EVIDENCE}?size=1000")),
+        get(EVIDENCE, &format!("{EVIDENCE}?subjects=x")),
         bulletin(&weather),
         bulletin(&weather),
         bulletin(b"?"),
