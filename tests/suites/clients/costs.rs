@@ -19,7 +19,7 @@ use super::{
 use crate::first_use::typing_on_terminal;
 
 /// Load can split a wave or age a view, but never saves a request. So the best of a few runs counts.
-pub(super) const RUNS: u64 = 4;
+const RUNS: u64 = 4;
 
 impl Scene {
     /// Starts a meter for the user `metered`, which is more patient in each later run.
@@ -142,10 +142,15 @@ fn scattered_files_cost_no_bundles_and_hidden_text_stays_hidden() {
         "attest -r archive --caption words",
         "pack archive -o whole.zip",
     ] {
-        // Each view reads two bundles before it asks for the list, and load can age a view.
         let [traffic] = scene.traffic(0, [line]);
-        assert!(count(&traffic, "/tile/entries/") <= 2 * count(&traffic, "/redactions"), "{traffic:#?}");
-        assert!(count(&traffic, "/redactions") > 0, "{traffic:#?}");
+        assert_eq!(count(&traffic, "/tile/entries/") + count(&traffic, "/redactions"), 0, "{traffic:#?}");
+
+        // A node without the route for evidence is asked for its list, after two bundles in each view.
+        let front = Front::start(scene.http(FOUNDER), Conduct::Lacking(&["/evidence"]));
+        scene.pin("singly", &[&front.url]);
+        scene.run("singly", &line.replace("whole.zip", "singly.zip")).success();
+        let [bundles, lists] = ["/tile/entries/", "/redactions"].map(|part| front.count(part));
+        assert!(lists > 0 && bundles <= 2 * lists, "{line}: {bundles} bundles, {lists} lists");
     }
     let [alone] = scene.traffic(0, ["verify archive/0 --online"]);
     assert_eq!(count(&alone, "/redactions"), 0);

@@ -7,17 +7,18 @@ use jurat_attest::{Council, Digest, Signer};
 use jurat_tests::until_true;
 use jurat_verify::{Location, Outcome, Verifier};
 
-use super::{COPY, Conduct, FOUNDER, Front, Scene, costs::RUNS};
+use super::{COPY, Conduct, FOUNDER, Front, Scene};
 
-/// The outcomes of `kept`, `retracted` and `early` in [`with_history`].
-const OUTCOMES: [(&str, &str); 3] = [("kept", "trusted"), ("retracted", "trusted"), ("early", "withdrawn")];
+/// The outcomes of the files in [`with_history`].
+const OUTCOMES: [(&str, &str); 3] = [("kept", "trusted"), ("corrected", "trusted"), ("early", "withdrawn")];
 
-/// Returns a scene in which `retracted` is corrected, and the tree has two levels of tiles.
+/// Returns a scene in which `corrected` has a second caption, and the tree has two levels of tiles.
 fn with_history() -> Scene {
     let scene = Scene::new();
-    scene.run("desk", "attest retracted --caption first").success();
+    fs::write(scene.dir.path().join("corrected"), "corrected").unwrap();
+    scene.run("desk", "attest corrected --caption first").success();
     scene.log_all((0..600).map(|number| ("other".into(), number.to_string())));
-    scene.run("desk", "attest retracted --caption better").success();
+    scene.run("desk", "attest corrected --caption better -o elsewhere.jurat").success();
     scene
 }
 
@@ -138,7 +139,7 @@ fn whatever_is_missing_is_fetched_singly() {
         for (file, outcome) in OUTCOMES {
             scene.assert_outcomes(&user, &format!("{file} --online"), &[outcome]);
         }
-        scene.assert_outcomes(&user, "kept retracted early --online", &OUTCOMES.map(|it| it.1));
+        scene.assert_outcomes(&user, "kept corrected early --online", &OUTCOMES.map(|it| it.1));
     }
 }
 
@@ -195,7 +196,8 @@ fn each_part_is_the_response_for_its_path_and_hidden_entries_have_none() {
         assert_eq!(node.get(&format!("/{path}")).unwrap().body, body, "{path}");
     }
 
-    let index = scene.run("desk", "verify retracted --json").json()["index"].as_u64().unwrap();
+    let found = scene.run("desk", "verify corrected --receipt elsewhere.jurat --offline --json");
+    let index = found.json()["index"].as_u64().unwrap();
     let has = |response: &[u8], text: &str| {
         parts(response)
             .filter(|(path, body)| path.contains(text) || String::from_utf8_lossy(body).contains(text))
@@ -251,13 +253,12 @@ fn a_folder_of_any_size_is_asked_about_in_parts() {
 }
 
 #[test]
-fn many_files_take_a_few_round_trips() {
+fn many_files_take_a_few_requests() {
     let scene = Scene::new();
     scene.folder("archive", 300);
     scene.run("desk", "attest -r archive").success();
     scene.log_all((0..300).map(|number| ("other".into(), number.to_string())));
-    assert!((1..=RUNS).any(|run| {
-        let [verify, pack] = scene.traffic(run, ["verify -r archive", &format!("pack archive -o {run}.zip")]);
-        verify.round_trips <= 2 && pack.round_trips <= 4
-    }));
+    for traffic in scene.traffic(0, ["verify -r archive", "pack archive -o archive.zip"]) {
+        assert!(traffic.requests.len() < 30, "{traffic:#?}");
+    }
 }

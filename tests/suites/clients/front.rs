@@ -84,6 +84,11 @@ impl Front {
             .collect()
     }
 
+    /// Returns the number of requests whose path contains a text.
+    pub(super) fn count(&self, part: &str) -> usize {
+        self.requests.lock().unwrap().iter().filter(|(path, _)| path.contains(part)).count()
+    }
+
     pub(super) fn submissions(&self) -> usize {
         self.requests.lock().unwrap().iter().filter(|(_, has_body)| *has_body).count()
     }

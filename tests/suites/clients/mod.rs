@@ -230,9 +230,16 @@ fn only_the_chosen_node_learns_of_a_folder(scene: &Scene) {
     scene.pin("reader", &[&behind.url, &chosen.url, &other.url]);
     let verdicts = scene.run("reader", "verify -r papers --online --strict --json").success().json_lines();
     assert_eq!(verdicts.iter().map(|verdict| verdict["file"].clone()).collect::<Vec<_>>(), files);
-    // Each file takes two proofs, and the threads share all other answers.
-    assert!((280..290).contains(&chosen.questions().len()), "{:?}", chosen.questions());
-    assert_eq!([behind.questions(), other.questions()].concat(), [""; 0]);
+    // Each file takes two proofs, of which a request has 64.
+    assert!((5..10).contains(&chosen.questions().len()), "{:?}", chosen.questions());
+    assert_eq!(other.questions(), [""; 0]);
+    // The first node is asked for evidence in the poll, but about no file of a folder.
+    assert!(
+        behind
+            .questions()
+            .iter()
+            .all(|path| path.starts_with("/api/v1/evidence?") && !path.contains("subjects"))
+    );
 }
 
 #[test]

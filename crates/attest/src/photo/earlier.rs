@@ -124,9 +124,9 @@ impl EarlierPhotos {
     fn log(&self, signer: &Signer, files: &[Digest]) -> Result<Option<&Mutex<Reader>>, Failure> {
         let open = || {
             let Some(council) = &self.council else { return Ok(None) };
-            let has_entries = council.check(Some(signer))?.had(0);
-            let needs =
-                files.iter().copied().map(Need::Proof).chain([Need::Key(signer.vkey()?.key().into())]);
+            let files = files.iter().copied().map(Need::Proof);
+            let needs: Vec<_> = files.chain([Need::Key(signer.vkey()?.key().into())]).collect();
+            let has_entries = council.check_expecting(Some(signer), &needs)?.had(0);
             Ok(has_entries.then(|| Mutex::new(Reader::of(council).expecting(needs))))
         };
         self.log.get_or_init(open).as_ref().map(Option::as_ref).map_err(Failure::clone)

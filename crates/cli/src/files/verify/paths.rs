@@ -29,7 +29,7 @@ pub(super) fn run(trust: &Trust<'_>, output: Output) -> Result<(), Failure> {
     output.complain_of(survey.left_out());
 
     // A history or a policy that can't be used makes every file unverifiable.
-    let give_up = |failure: &Failure| {
+    let give_up = |survey: &Survey, failure: &Failure| {
         let mut printer = Printer::new(trust, output);
         for file in packs.iter().map(PathBuf::as_path).chain(survey.paths()) {
             printer.unverifiable(file, failure);
@@ -39,13 +39,16 @@ pub(super) fn run(trust: &Trust<'_>, output: Output) -> Result<(), Failure> {
     let logs = match trust.logs(&keys, None, output) {
         Ok(logs) => logs,
         Err(failure @ Failure::Usage(_)) => return Err(failure),
-        Err(failure) => return give_up(&failure),
+        Err(failure) => return give_up(&survey, &failure),
     };
-    if let [only] = logs.as_slice()
-        && let Err(failure) = only.open()
-        && failure.is_inconclusive()
+    let unopened = || match logs.as_slice() {
+        [only] => only.open().err().filter(Failure::is_inconclusive),
+        _ => None,
+    };
+    if !(packs.is_empty() && survey.is_single_file())
+        && let Some(failure) = unopened()
     {
-        return give_up(&failure);
+        return give_up(&survey, &failure);
     }
 
     let mut printer = Printer::new(trust, output);
@@ -62,7 +65,9 @@ pub(super) fn run(trust: &Trust<'_>, output: Output) -> Result<(), Failure> {
         bar.suspend(|| printer.print(verdict));
     });
     bar.finish_and_clear();
-    verified?;
+    if let Err(failure) = verified {
+        return unopened().map_or(Err(failure), |failure| give_up(&survey, &failure));
+    }
 
     state_limits(arguments, &survey, output);
     printer.finish()

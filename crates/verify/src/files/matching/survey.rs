@@ -106,6 +106,12 @@ impl Survey {
         self.targets.list.iter().map(|target| target.file.as_path())
     }
 
+    /// True if there is only one file. Its log is then opened after it is read, so that the poll can ask about it.
+    pub fn is_single_file(&self) -> bool {
+        self.targets.walked.is_empty()
+            && matches!(self.targets.list.as_slice(), [only] if !only.file.is_dir())
+    }
+
     /// Describes the skipped files for people, such as hidden ones and links, if there are any.
     pub fn left_out(&self) -> Option<String> {
         self.targets.left_out.describe()
@@ -121,10 +127,9 @@ impl Survey {
         progress: &(dyn Fn(usize) + Sync),
         mut report: impl FnMut(Verdict),
     ) -> Result<(), Failure> {
+        let is_single = self.is_single_file();
         let Targets { list, walked, evidence, omissions, may_lack_files, .. } = &mut self.targets;
         let first = logs.first().ok_or_else(|| Failure::Usage("no log is pinned".into()))?;
-        // The questions about a single file can go with the poll.
-        let is_single = walked.is_empty() && matches!(list.as_slice(), [only] if !only.file.is_dir());
         if logs.len() == 1 && !is_single {
             // Its later epochs are then known in time, and nothing is read twice.
             first.open()?;

@@ -70,6 +70,11 @@ pub(crate) fn opening(needs: &[Need], anchor: Option<&Anchor>, size: Option<u64>
     let needs = [&[Need::Start], needs].concat();
     let mut query = queries(&needs, size).into_iter().next().unwrap_or_default();
 
+    if size.is_none() {
+        // Every opening has it.
+        query.subjects.retain(|subject| Some(*subject) != Need::Start.subject());
+    }
+
     let of_receipts =
         needs.iter().filter_map(|need| if let Need::Tree(size) = need { Some(*size) } else { None });
     let remembered = anchor.map_or_default(Anchor::remembered_sizes);
