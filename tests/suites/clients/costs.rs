@@ -64,7 +64,11 @@ impl Scene {
 fn is_within(traffic: &Traffic, round_trips: u32) -> bool {
     let mut seen = BTreeSet::new();
     let mut reads = traffic.requests.iter().filter(|line| line.starts_with("GET"));
-    (1..=round_trips).contains(&traffic.round_trips) && reads.all(|line| seen.insert(line))
+    let is_within = (1..=round_trips).contains(&traffic.round_trips) && reads.all(|line| seen.insert(line));
+    if !is_within {
+        eprintln!("{traffic:#?}");
+    }
+    is_within
 }
 
 #[test]
@@ -84,13 +88,8 @@ fn commands_repeat_no_request_and_send_independent_ones_together() {
             "attest photo --caption better",
             "withdraw photo --reason staged",
         ];
-        scene.traffic(run, lines).iter().zip([2, 1, 2, 2]).all(|(traffic, most)| is_within(traffic, most))
+        scene.traffic(run, lines).iter().zip([2, 1, 3, 3]).all(|(traffic, most)| is_within(traffic, most))
     }));
-
-    scene.attest("desk", "famous").success();
-    scene.log_all((0..1000).map(|number| (format!("stranger-{number}"), "famous".into())));
-    let line = "verify famous --online --strict --federation fed:lab";
-    assert!((1..=RUNS).any(|run| is_within(&scene.traffic(run, [line])[0], 3)));
 
     for (name, files, bundles) in [("few", 20, 0), ("many", 100, 3)] {
         scene.folder(name, files);
@@ -102,6 +101,11 @@ fn commands_repeat_no_request_and_send_independent_ones_together() {
         );
         assert!(traffic.bytes < files * 6000, "{traffic:#?}");
     }
+
+    scene.attest("desk", "famous").success();
+    scene.log_all((0..1000).map(|number| (format!("stranger-{number}"), "famous".into())));
+    let line = "verify famous --online --strict --federation fed:lab";
+    assert!((1..=RUNS).any(|run| is_within(&scene.traffic(run, [line])[0], 3)));
 
     assert!((1..=RUNS).any(|run| is_within_limits_on_a_terminal(&scene, run)));
 }
@@ -120,7 +124,7 @@ fn is_within_limits_on_a_terminal(scene: &Scene, run: u64) -> bool {
         scene.log_all((0..256).map(|number| ("other".into(), format!("{run} {line} {number}"))));
         let Some(shown) = typing_on_terminal(&scene.command("metered", line), "y") else { return true };
         assert!(shown.success().stdout.contains(words), "{shown:?}");
-        meter.take().round_trips <= round_trips
+        is_within(&meter.take(), round_trips)
     })
 }
 

@@ -35,15 +35,16 @@ fn a_verdict_takes_one_request_with_or_without_a_receipt() {
         assert_eq!(meter.take().requests.len(), 1, "{file}");
 
         fs::write(scene.dir.path().join("bare"), file).unwrap();
-        scene.assert_outcomes("metered", "bare --online", &[outcome]);
+        let lines = scene.run("metered", "verify bare --online --json").json_lines();
+        assert_eq!(lines.last().unwrap()["outcome"], outcome);
         assert_eq!(meter.take().requests.len(), 1, "{file} without a receipt");
     }
 
     let key = *Signer::open(scene.dir.path().join("desk.key")).unwrap().vkey().unwrap().key();
     let history = Council::unpinned(&scene.url(FOUNDER)).unwrap().history().unwrap();
     let verifier = Verifier::new(history.into()).trust(&key).with_log(Location::new(&meter.url).unwrap());
-    // The first call finds out that the source is a node.
-    for (file, outcome, requests) in [("kept", Outcome::Trusted, 2), ("early", Outcome::Withdrawn, 1)] {
+    // The first call finds out that the source is a node, before it asks for the proofs and a tile.
+    for (file, outcome, requests) in [("kept", Outcome::Trusted, 3), ("early", Outcome::Withdrawn, 1)] {
         assert_eq!(verifier.verify_path(scene.dir.path().join(file)).unwrap().outcome(), outcome);
         assert_eq!(meter.take().requests.len(), requests, "{file}");
     }
