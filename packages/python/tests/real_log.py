@@ -7,10 +7,26 @@ import http.server
 import json
 import os
 import pathlib
+import re
 import subprocess
 import tempfile
 import threading
 import time
+
+from jurat._parts import parts_in
+
+EVIDENCE = "/api/v1/evidence"
+# An entry's part stands in for these responses.
+TILES = "/tile/0/000 /tile/entries/000 /tile/redacted/000"
+
+
+def response_of(parts):
+    return b"".join(b"%d %s\n%s" % (len(body), path.encode(), body) for path, body in parts)
+
+
+class Server(http.server.ThreadingHTTPServer):
+    # A client sends up to 16 requests at once.
+    request_queue_size = 64
 
 
 def project(found, expected):
@@ -92,15 +108,40 @@ class Log:
         self.node.wait()
 
     def proxy(self, part, change):
-        """The URL of a proxy that changes the answers to some paths: into another body, or into a status."""
-        ask = self.ask
-        parts = [part] if isinstance(part, str) else part
+        """The URL of a proxy that changes the answers to some paths: into another body, or into a status.
+
+        It tells the same lies inside evidence. If it can't, it drops the part, and so gets the single request.
+        """
+        words = [part] if isinstance(part, str) else part
+
+        def is_meant(path):
+            return any(each in path for each in words)
+
+        def changed_parts(response):
+            for path, body in parts_in(response):
+                if not (path.startswith("entry/") and is_meant(TILES)):
+                    changed = change(body) if is_meant(f"/{path}") else body
+                    if not isinstance(changed, int):
+                        yield path, changed
+
+        def respond(path, content):
+            route = path.partition("?")[0]
+            if route == EVIDENCE and not is_meant(route):
+                # A node leaves out a history that the client has.
+                status, body = self.ask(re.sub("&council=[0-9a-f]+", "", path))
+                return status, response_of(changed_parts(body)) if status == 200 else body
+            status, body = self.ask(path, content)
+            changed = change(body) if is_meant(path) else body
+            return (changed, b"") if isinstance(changed, int) else (status, changed)
+
+        return self.relay(respond)
+
+    def relay(self, respond):
+        """The URL of a server that gets each status and body from a function of the request's path and content."""
 
         class Handler(http.server.BaseHTTPRequestHandler):
             def do_GET(self):
-                status, body = ask(self.path, self.rfile.read(int(self.headers.get("content-length", 0))))
-                changed = change(body) if any(each in self.path for each in parts) else body
-                status, body = (changed, b"") if isinstance(changed, int) else (status, changed)
+                status, body = respond(self.path, self.rfile.read(int(self.headers.get("content-length", 0))))
                 self.send_response_only(status)
                 self.end_headers()
                 with contextlib.suppress(ConnectionError):
@@ -108,7 +149,7 @@ class Log:
 
             do_POST = do_GET
 
-        server = http.server.HTTPServer(("127.0.0.1", 0), Handler)
+        server = Server(("127.0.0.1", 0), Handler)
         threading.Thread(target=server.serve_forever, args=(0.05,)).start()
         self.add_cleanup(server.server_close)
         self.add_cleanup(server.shutdown)

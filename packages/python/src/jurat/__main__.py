@@ -1,21 +1,25 @@
-"""The command `jurat verify`, for those who have Python and not the program. `trusted` decides."""
+"""The command `jurat verify`, for those who have Python and not the program. It decides as `trusted` does."""
 
 import argparse
 import hashlib
+import itertools
 import os
 import re
 import sys
 from collections.abc import Sequence
 from pathlib import Path
+from typing import NamedTuple
 
 from ._anchor import Anchor, read_anchor
 from ._content import PIECE_BYTES, Digest, digest
-from ._identity import fingerprint
+from ._evidence import open_log, subjects
+from ._identity import Pins, fingerprint
+from ._parts import COUNCIL_PATH
 from ._sidecars import Sidecars
-from ._source import Source
+from ._source import Responses, Source
 from ._text import Failure
-from ._trusted import NotTrusted, trusted
-from ._verify import Evidence
+from ._trusted import NotTrusted, vouching_statement
+from ._verify import Evidence, Question
 
 TRUSTED, NOT_TRUSTED, UNCHECKED = 0, 1, 3
 # Persian, Indic scripts and emoji need these.
@@ -88,14 +92,26 @@ def _parse(arguments: Sequence[str] | None) -> argparse.Namespace:
     return flags
 
 
-def _anchor_of(flags: argparse.Namespace) -> Anchor:
+class _Subject(NamedTuple):
+    content: Digest
+    name: str | None
+    evidence: list[Evidence]
+    is_public: bool
+    """Whether the node gets the digest whatever the anchor is: it has no receipt, or one that has published it."""
+
+
+def _anchor_of(flags: argparse.Namespace, first: _Subject | Exception, responses: Responses) -> Anchor:
     """A history proves itself to whoever knows the network's id, so any node can supply it."""
-    source = flags.council or flags.policy
-    history = Source(source).request("api/v1/council", None).success() if _is_url(flags.council) else source
-    return read_anchor(history, network=flags.network)
+    if not _is_url(flags.council):
+        return read_anchor(flags.council or flags.policy, network=flags.network)
+    source = Source(flags.council, None, responses)
+    if flags.node == flags.council and isinstance(first, _Subject) and first.is_public:
+        # The history then comes with the evidence about the first file.
+        open_log(source, None, subjects([first.content.sha256]))
+    return read_anchor(source.request(COUNCIL_PATH, None).success(), network=flags.network)
 
 
-def _subject_of(given: str) -> tuple[Digest, str | None, str]:
+def _content_of(given: str) -> tuple[Digest, str | None, str]:
     """The content that an argument stands for, its name, and the path beside which its receipts lie."""
     if given == "-":
         hasher = hashlib.sha256()
@@ -112,25 +128,31 @@ def _subject_of(given: str) -> tuple[Digest, str | None, str]:
     return Digest(digest(given)), os.path.basename(given), given
 
 
-def _check(given: str, flags: argparse.Namespace, anchor: Anchor) -> tuple[int, str]:
-    """A file's exit code, and the words for it."""
+def _subject_of(given: str, flags: argparse.Namespace) -> _Subject | Exception:
     try:
-        content, name, path = _subject_of(given)
-        beside = (Evidence(each.place, each.manifest) for each in Sidecars(path).receipts())
-        evidence = [Evidence(flags.receipt)] if flags.receipt else list(beside)
-        if not evidence and not flags.online:
-            return UNCHECKED, "unchecked: it has no receipt; add --online to ask the log"
-        statement = trusted(
-            content,
-            evidence,
-            anchor,
-            attestors=flags.attestor,
-            federations=flags.federation,
-            at_least=flags.at_least,
-            type=flags.type,
-            name=name if flags.strict else None,
-            node=flags.node,
-        )
+        content, name, path = _content_of(given)
+        sidecars = Sidecars(path)
+        if flags.receipt:
+            return _Subject(content, name, [Evidence(flags.receipt)], is_public=False)
+        evidence = [Evidence(each.place, each.manifest) for each in sidecars.receipts()]
+        return _Subject(content, name, evidence, sidecars.is_published(content.sha256) if evidence else flags.online)
+    except (Failure, OSError, ValueError) as error:
+        return error
+
+
+def _check(
+    subject: _Subject | Exception, flags: argparse.Namespace, anchor: Anchor, responses: Responses
+) -> tuple[int, str]:
+    """A file's exit code, and the words for it."""
+    if isinstance(subject, Exception):
+        return UNCHECKED, f"unchecked: {subject}"
+    if not subject.evidence and not flags.online:
+        return UNCHECKED, "unchecked: it has no receipt; add --online to ask the log"
+    try:
+        pins = Pins(flags.attestor, flags.federation, at_least=flags.at_least)
+        question = Question(subject.content, subject.name if flags.strict else None, pins, flags.type)
+        inquiry = question.inquire(subject.evidence, anchor, None, flags.node, responses=responses)
+        statement = vouching_statement(inquiry, None)
     except NotTrusted as refusal:
         words: list[str | None] = [str(refusal)]
         if account := refusal.account:
@@ -147,15 +169,19 @@ def _check(given: str, flags: argparse.Namespace, anchor: Anchor) -> tuple[int, 
 
 def main(arguments: Sequence[str] | None = None) -> int:
     flags = _parse(arguments)
+    given = (_subject_of(path, flags) for path in flags.files)
+    first, responses = next(given), Responses()
     try:
-        anchor = _anchor_of(flags)
+        anchor = _anchor_of(flags, first, responses)
     except (Failure, OSError, ValueError) as error:
         print(_printable(f"jurat: {error}"), file=sys.stderr)
         return UNCHECKED
 
     codes = []
-    for path in flags.files:
-        code, words = _check(path, flags, anchor)
+    for path, subject in zip(flags.files, itertools.chain([first], given), strict=True):
+        code, words = _check(subject, flags, anchor, responses)
+        # The next file may take long to read, and gets the log as it is by then.
+        responses = Responses()
         print(_printable(f"{path}: {words}"))
         codes.append(code)
     return NOT_TRUSTED if NOT_TRUSTED in codes else max(codes)

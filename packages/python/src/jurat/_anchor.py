@@ -13,7 +13,7 @@ from ._history import MAX_HISTORY_BYTES, History, read_history
 from ._note import Note, signers
 from ._policy import Policy, read_policy
 from ._saved import parse_saved
-from ._text import Failure, Unreadable, Unrelated, Unwitnessed
+from ._text import Failure, Unreadable, Unrelated, Unwitnessed, sha256
 from ._time import dated_by, format_milliseconds, format_seconds, proven_times
 from ._verdict import Cosignature
 from ._vkey import Vkey
@@ -64,6 +64,8 @@ class Anchor:
             raise Unreadable("policy", "the policy or history is too long")
         history, self._policy = _parse_anchor(data)
         self._history = history
+        # A node that has the same bytes needn't send them.
+        self._digest = sha256(data).hex()
         self._required: Witnesses | None = None
         self._memory: Memory | None = None
         self.network = history.network if history else None
@@ -124,6 +126,11 @@ def requiring(anchor: Anchor, required: Witnesses | None) -> Anchor:
         anchor = copy.copy(anchor)
         anchor._required = required
     return anchor
+
+
+def requires_witnesses(anchor: Anchor) -> bool:
+    """Whether the reader requires outside witnesses, which cosign only the checkpoint that is served to readers."""
+    return bool(anchor._required and anchor._required.fewest)
 
 
 def solo_size(anchor: Anchor) -> int | None:

@@ -14,7 +14,7 @@ from ._key import Key
 from ._nature import PLAIN_TYPE
 from ._nodes import Urls
 from ._photo import Photo, Rendition
-from ._plan import carry_out, plan_for, warn_of_status
+from ._plan import carry_out, needs_of_plan, plan_for, warn_of_status
 from ._sidecars import Folders
 from ._writer import Attested, accept
 from ._writer_nodes import WriterNodes
@@ -78,7 +78,8 @@ def attest(
         renditions=renditions,
     )
     candidate = candidate_of(file, name, intent, Folders())
-    nodes = WriterNodes(node, known, is_routine=routine, receipts=candidate.checkpoints)
+    needs = needs_of_plan(candidate, intent)
+    nodes = WriterNodes(node, known, needs=needs, is_routine=routine, receipts=candidate.checkpoints)
     plan = plan_for(candidate, intent, nodes, stacklevel=3)
     carry_out([plan], intent, nodes)
 

@@ -13,7 +13,7 @@ from ._intent import Intent, predicate_of
 from ._key import Key
 from ._nature import PLAIN_TYPE
 from ._nodes import Urls
-from ._plan import Plan, carry_out, plan_for, warn_of_status
+from ._plan import Plan, carry_out, needs_of_plan, plan_for, warn_of_status
 from ._sidecars import Folders
 from ._submission import is_about_entry
 from ._text import Failure
@@ -171,7 +171,9 @@ class _Run:
             if (plan := job.plan) and (confirmation := plan.submission.confirmation):
                 logged = LoggedItem(
                     item=job.item,
-                    **vars(confirmation),
+                    receipt=confirmation.receipt,
+                    index=confirmation.index,
+                    no_later_than=confirmation.no_later_than,
                     record=plan.candidate.record,
                     manifest=plan.candidate.manifest,
                     status=plan.status,
@@ -186,16 +188,15 @@ class _Run:
         if not candidates:
             return
         files = [each for each in candidates if not each.record]
+        needs = [need for each in files for need in needs_of_plan(each, self._intent)]
         # A file may have been withdrawn a moment ago, so all nodes are compared again. Events need no look-up.
         if files or not self._nodes:
             anchor = self._nodes.anchor if self._nodes else self._anchor
             checkpoints = [signed for each in files for signed in each.checkpoints]
-            self._nodes = WriterNodes(self._urls, anchor, is_routine=bool(files), receipts=checkpoints)
+            self._nodes = WriterNodes(self._urls, anchor, needs=needs, is_routine=bool(files), receipts=checkpoints)
         nodes = self._nodes
 
-        # Only a public statement names its digest.
-        if not self._intent.private:
-            nodes.prefill({each.sha256 for each in files})
+        nodes.prefetch(needs)
         for job in batch:
             try:
                 if job.candidate:

@@ -99,6 +99,8 @@ class Checker:
     anchor: Anchor
     pins: Pins = field(default_factory=Pins)
     type: str | None = None
+    compared: dict[str, Manifest] = field(default_factory=dict)
+    """The comparisons of a folder by their manifests' digests, so that another anchor doesn't read it again."""
 
     def file(self, sha256: LazyDigest, name: str | None, receipt: bytes) -> Claim:
         try:
@@ -148,7 +150,9 @@ class Checker:
             claim = self._with_type(replace(claim, verdict=verdict, is_private=manifest.private))
             if not callable(target):
                 claim = replace(claim, parts=tuple(each.sha256 for each in subjects if each.sha256))
-                return _with_differences(claim, compare_folder(manifest, subjects, target))
+                if manifest.sha256 not in self.compared:
+                    self.compared[manifest.sha256] = compare_folder(manifest, subjects, target)
+                return _with_differences(claim, self.compared[manifest.sha256])
 
             own = own_subjects(subjects, name) if name else []
             listed = (((each.sha256, each.name), None) for each in own or subjects)

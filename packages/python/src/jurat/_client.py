@@ -1,23 +1,27 @@
 """Withdrawing and finding at a node, whose answers are checked against the caller's anchor."""
 
+import contextlib
 import datetime
+import itertools
 import warnings
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, fields, replace
 
 from ._account import Said
 from ._anchor import Anchor, read_anchor, requiring
 from ._claim import Checker, Genuine, failed
 from ._content import Content, digest, read
-from ._desk import Desk, Glimpse, is_vouched
+from ._desk import Desk, Glimpse, is_vouched, needs_of_writer
+from ._evidence import subjects
 from ._family import Family
-from ._identity import Federation, Pins, public_key
+from ._identity import Federation, Pins, Standing, public_key
 from ._key import Key
 from ._known import Known
-from ._lookup import Listing
+from ._lookup import NO_SUBJECT, Keys, Listing, Lookup, Search
 from ._nodes import Nodes, Urls
 from ._proof import Proven, is_stale_absence
 from ._receipt import MAX_RECEIPT_BYTES, read_receipt
+from ._records import subject_of_key
 from ._redaction import Redacted
 from ._retraction import other_photos_in, retraction_of
 from ._sidecars import Sidecars
@@ -27,7 +31,7 @@ from ._text import Failure, quoted
 from ._verdict import Judgement, judged
 from ._verify import Question
 from ._withdrawal import WITHDRAWAL_TYPE, may_withdraw
-from ._writer import Attested, accept, id_of, log_one, sign
+from ._writer import Attested, accept, id_of, log_all, sign
 from ._writer_nodes import WriterNodes
 
 
@@ -66,28 +70,39 @@ def federation_of(vkey: str, node: Urls, anchor: Content | Anchor) -> str | None
 
 def withdraw(receipt: Content, reason: str, key: Key, node: Urls, anchor: Content | Anchor) -> Attested:
     """Withdraws the statement in a receipt for good, with the key of its signer or of an admin of their federation."""
-    nodes = WriterNodes(node, read_anchor(anchor))
-    trusted = nodes.anchor
+    known = read_anchor(anchor)
     data = read(receipt, MAX_RECEIPT_BYTES)
     attestation = parse_attestation(read_receipt(data).extra)
     if attestation.statement.predicate_type == WITHDRAWAL_TYPE:
         raise Failure("type", "a withdrawal is final")
+    signer = attestation.attestor.key
+    own = public_key(key.vkey)
+    roles = [] if own == signer else subjects([NO_SUBJECT, subject_of_key(own), subject_of_key(signer)])
+    nodes = WriterNodes(node, known, needs=roles)
+    trusted = nodes.anchor
     is_finding = accept(data, attestation.statement.subjects[0][0] or "", Checker(trusted)).verdict.finding
 
     subject = withdrawal_subject(attestation)
     submission = sign(subject, None, key, WITHDRAWAL_TYPE, {"reason": reason})
-    signer = attestation.attestor.key
-    own = public_key(key.vkey)
-    if not nodes.ask(lambda lookup: may_withdraw(lookup.standing, own, signer, lookup.standing(signer))):
+    if own != signer and not nodes.ask(lambda lookup: _is_admin_of(lookup, own, signer)):
         raise Failure("attestor", "only the signer, or an admin of the signer's federation, can withdraw a statement")
     desk = Desk(key.vkey, nodes)
-    withdrawal = log_one(submission, subject, nodes, Checker(trusted, Pins([key.vkey])))
+    [withdrawal] = log_all({subject: submission}, nodes, Checker(trusted, Pins([key.vkey])))
     files = [] if is_finding else [sha256 for sha256, _ in attestation.statement.subjects if sha256]
     left = desk.standing_by_colleagues(files, withdrawal.verdict.index or 0)
     _warn_of_colleagues(left.statements)
     if left.gap:
         warnings.warn(f"can't tell whether a colleague still vouches for the file: {left.gap}", stacklevel=2)
     return replace(withdrawal, still_standing=None if left.gap else tuple(each.said for each in left.statements))
+
+
+def _is_admin_of(lookup: Lookup, key: bytes, signer: bytes) -> bool | None:
+    """The proofs that came as evidence save the requests for the node's word."""
+    role_of: Callable[[bytes], Standing | None] = lookup.standing
+    if lookup.source.kept.parts:
+        with contextlib.suppress(Failure):
+            role_of = Keys(Search(lookup, NO_SUBJECT)).role
+    return may_withdraw(role_of, key, signer, role_of(signer))
 
 
 def withdraw_all(
@@ -115,7 +130,7 @@ def withdraw_all(
     sha256 = digest(file)
     if not public:
         _keep_private(file, sha256, "withdraw it by its receipt, or give public=True to send its digest")
-    nodes = WriterNodes(node, checker.anchor)
+    nodes = WriterNodes(node, checker.anchor, needs=needs_of_writer(key.vkey, [sha256]))
     desk = Desk(key.vkey, nodes)
     glimpse = desk.glimpse_of(sha256)
     past = glimpse.found
@@ -131,10 +146,11 @@ def withdraw_all(
 
     found = retraction_of(sha256, glimpse, desk, reason, colleagues=colleagues)
     taken = [each for each in found.taken if each.id != spared]
-    withdrawals = [
-        log_one(sign(each.id, None, key, WITHDRAWAL_TYPE, {"reason": reason}), each.id, nodes, checker)
-        for each in taken
-    ]
+    withdrawals: list[Attested] = []
+    # The statements that name the file go last, in a request of their own. After a failure, they lead to the others.
+    for _, some in itertools.groupby(taken, lambda each: sha256 in each.digests):
+        signed = {each.id: sign(each.id, None, key, WITHDRAWAL_TYPE, {"reason": reason}) for each in some}
+        withdrawals += log_all(signed, nodes, checker)
 
     if found.gap:
         raise _unfinished(found.gap)

@@ -11,6 +11,7 @@ from itertools import takewhile
 
 from ._anchor import size_at_last_change
 from ._claim import Claim
+from ._evidence import Need, subjects
 from ._gaps import (
     BEFORE_CHANGE,
     Hidden,
@@ -26,6 +27,8 @@ from ._known import Known, newest_first
 from ._last_word import captioned
 from ._lookup import NO_SUBJECT, Listing, Lookup, Search
 from ._nodes import Grade, Nodes
+from ._parts import proof_path
+from ._records import subject_of_key
 from ._source import unusable
 from ._text import Failure
 
@@ -80,9 +83,16 @@ class Glimpse:
         return self.found.gap or self.outage
 
 
+def needs_of_writer(vkey: str, digests: Iterable[str]) -> list[Need]:
+    """The evidence with which a key's look-ups of some digests begin."""
+    needs = subjects(digests)
+    return needs and subjects([subject_of_key(public_key(vkey))]) + needs
+
+
 class Desk:
     def __init__(self, vkey: str, nodes: Nodes) -> None:
         self.nodes = nodes
+        self._vkey = vkey
         self._key = public_key(vkey)
         # The last answer about each file.
         self._pasts: dict[str, Past] = {}
@@ -172,8 +182,12 @@ class Desk:
         """Whether any node serves look-ups, or would but for an outage."""
         return self.nodes.ask(offers_lookups, lambda offers: Grade(is_proven=offers))
 
+    def prefetch(self, digests: Iterable[str]) -> None:
+        self.nodes.prefetch(needs_of_writer(self._vkey, digests))
+
     def _search(self, lookup: Lookup, sha256: str) -> Search | None:
         """Returns `None` for an empty log, which can prove nothing."""
+        lookup.prefetch(needs_of_writer(self._vkey, [sha256]))
         try:
             return Search(lookup, sha256)
         except Failure:
@@ -194,6 +208,24 @@ class Desk:
             return search.proven.entries if is_current else None
 
         return self.nodes.ask(count)
+
+    def size_without(self, id: str) -> int | None:
+        """The size of the log, if the evidence at hand proves that a statement had no withdrawal by then."""
+
+        def size(lookup: Lookup) -> int | None:
+            parts = lookup.source.kept.parts
+            if not parts or not parts.get(proof_path(id, parts.size)):
+                return None
+            search = Search(lookup, id)
+            is_current = not search.setback and not staleness_of(search, has_receipts=False)
+            is_whole = all(each.entries is not None and each.log_size == parts.size for each in self._pasts.values())
+            is_absent = search.proven.entries == 0 and parts.size >= lookup.target
+            return parts.size if is_current and is_whole and is_absent else None
+
+        try:
+            return self.nodes.ask(size)
+        except Failure:
+            return None
 
     def entries_before(self, sha256: str, id: str, index: int) -> int:
         """The number of a file's entries that are known to precede a statement, and each copy of it."""
@@ -250,7 +282,7 @@ class Desk:
         if not search or search.proven.entries == 0:
             if staleness:
                 raise unusable(staleness)
-            return Glimpse(Past(entries=0))
+            return Glimpse(Past(entries=0, log_size=search.checkpoint.size if search else 0))
         standing = search.proven_standing(self._key)
 
         federations = [standing.federation.id] if standing and standing.federation else []
@@ -309,7 +341,9 @@ class Desk:
 
     def standing_by_colleagues(self, digests: Iterable[str], index: int) -> Past:
         """The colleagues' statements that stand for any of some files, each once, after the withdrawal at an index."""
-        changed = (each for each in dict.fromkeys(digests) if not self._stays_without_colleagues(each, index))
+        files = dict.fromkeys(digests)
+        self.prefetch(files)
+        changed = (each for each in files if not self._stays_without_colleagues(each, index))
         glimpses = [self.glimpse_of(each) for each in changed]
         statements = (each for glimpse in glimpses for each in _still_vouching(glimpse.found.statements))
         left = newest_first(each for each in statements if not self.is_own(each))

@@ -6,10 +6,11 @@ from concurrent.futures import as_completed
 from functools import partial
 
 from ._anchor import Anchor, read_anchor
+from ._background import in_background
 from ._identity import Federation, Standing, read_standing, read_voucher
 from ._json import fields_of, items_of
 from ._nodes import Nodes, Urls
-from ._poll import in_background
+from ._parts import COUNCIL_PATH
 from ._source import Source, unusable
 from ._text import Failure
 
@@ -25,7 +26,7 @@ def fetch_federation(id: str, node: Urls) -> Federation:
 
 
 def _first_history(urls: list[str]) -> Anchor:
-    for answer in as_completed([in_background(partial(Source(url).file, "api/v1/council")) for url in urls]):
+    for answer in as_completed([in_background(partial(Source(url).file, COUNCIL_PATH)) for url in urls]):
         with contextlib.suppress(Failure):
             return read_anchor(answer.result() or b"")
     raise unusable("no node shows its council's history; check the URLs")

@@ -1,13 +1,16 @@
 """Gathers all statements about a file, from its receipts and from the log, and has the rules decide."""
 
 import datetime
-from collections.abc import Sequence
+import functools
+import itertools
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from typing import Literal, NamedTuple
 
 from ._batches import in_batches
 from ._claim import Checker, Claim, Genuine
 from ._colleagues import Colleagues
+from ._evidence import LIMITS, Need, subjects
 from ._identity import Pins, fingerprint_of
 from ._json import fields_of, value_or_text
 from ._known import Known
@@ -17,8 +20,8 @@ from ._manifest import MANIFEST_TYPE
 from ._nature import nature_of
 from ._outcome import QUESTIONS, Doubt, Facts, Question, decide, deciding_among
 from ._photo import digests_of_photo
-from ._prefill import prefill
 from ._receipt import read_receipt
+from ._records import subject_of_key
 from ._redaction import Redacted, signer_of
 from ._sizes import Link, links_of, photos_among, sizes_of, with_loose_findings
 from ._statement import Attestation, withdrawal_subject
@@ -107,6 +110,7 @@ class Inquiry:
         """A folder has no digest."""
         self._is_asked = True
         self._sha256 = sha256
+        lookup.prefetch(needs_of(self.at_hand, sha256, self._pins))
 
         is_private = _is_private(self.at_hand)
         if sha256 and not is_private:
@@ -145,11 +149,15 @@ class Inquiry:
             return
         gaps = (gap for gap in self._erased_unread() if not self._pins.trusts(gap.fingerprint, gap.index))
         try:
+            self._head.lookup.prefetch(subjects(map(subject_of_key, keys)), with_tiles=False)
             for key in keys:
                 if not self._colleagues.identify(self._head, key):
                     self._doubts.add("key-unproven")
-            for search, index, key, name, about, held in list(self._deferred):
-                if self._colleagues.has(fingerprint_of(key), index):
+            theirs = [each for each in self._deferred if self._colleagues.has(fingerprint_of(each.key), each.place)]
+            for batch in in_batches(theirs, lambda _: 0):
+                entries = (entry for each in batch for entry in each.search.entries_at([each.place]))
+                self._head.lookup.prefetch([need for entry in entries for need in _needs_of_entry(entry)])
+                for search, index, _, name, about, held in batch:
                     self._add(search, held or search.entry_at(index), name, about)
             # One entry of each signer is enough to learn its key.
             for gap in {each.fingerprint: each for each in gaps}.values():
@@ -191,7 +199,7 @@ class Inquiry:
 
     def _fetch_far(self, search: Search, entry: Entry) -> Known | None:
         self._identify(search, entry.attestation.attestor.key)
-        if not self._matters(entry.attestation, entry.index):
+        if not self._matters(entry.attestation.attestor.key, entry.index):
             return None
         logged = Checker(search.lookup.anchor, self._pins).logged(search, entry)
         claim = consult(search.lookup, logged, entry.index, self._context, is_at_hand=False)
@@ -206,8 +214,8 @@ class Inquiry:
     def _read_parts(self, lookup: Lookup, parts: set[str]) -> None:
         """Looks for findings against the files of a folder or a photo."""
         for batch in in_batches(sorted(parts), len):
-            if self._head:
-                prefill(lookup, batch, self._head, is_for_writer=lookup.is_for_writer)
+            # Few of a folder's files have a finding, whose receipt would need tiles.
+            lookup.prefetch(subjects(batch), with_tiles=False)
             for part in batch:
                 self._is_searched = True
                 # A source that fails would do so for each of thousands of files.
@@ -222,9 +230,8 @@ class Inquiry:
         if self._pins.asks_about(signer) and (standing := search.proven_standing(key)):
             self._pins.learn(standing)
 
-    def _matters(self, attestation: Attestation, index: int) -> bool:
+    def _matters(self, key: bytes, index: int) -> bool:
         """Whether the fate of a statement can change the outcome."""
-        key = attestation.attestor.key
         if self._pins.is_empty:
             return any(claim.attestation.attestor.key == key for claim in self._held)
         return self._pins.trusts(fingerprint_of(key), index)
@@ -237,6 +244,7 @@ class Inquiry:
             self._times.append(search.proven.as_of)
             for claim in () if about == "part" else self._held:
                 self._identify(search, claim.attestation.attestor.key)
+            search.look_ahead = functools.partial(self._look_ahead, search, about)
             listing = Listing(search)
             held = None if lookup.is_for_writer else _only_entry_among(self._held, search)
             for entry in listing.of(held) if held else listing:
@@ -256,6 +264,21 @@ class Inquiry:
             self._doubts.add("incomplete")
         return listing
 
+    def _look_ahead(self, search: Search, about: About, entries: Iterable[Entry]) -> None:
+        """Prefetches what `_add` will ask about the statements on one page of a long list."""
+        found = [
+            (each.index, each.attestation.attestor.key, _needs_of_entry(each))
+            for each in entries
+            if about != "part" or _is_finding(each.attestation)
+        ]
+        keys = {key: None for _, key, _ in found if self._pins.asks_about(fingerprint_of(key))}
+        search.lookup.prefetch(subjects(map(subject_of_key, keys)), with_tiles=False)
+        for key in keys:
+            self._identify(search, key)
+        room = self._limit - len(self._logged)
+        wanted = (needs for at, (index, key, needs) in enumerate(found) if at < room or self._matters(key, index))
+        search.lookup.prefetch(list(itertools.chain.from_iterable(wanted)))
+
     def _add(self, search: Search, entry: Entry, name: str | None, about: About) -> None:
         if self._is_far(entry.attestation):
             self._far[withdrawal_subject(entry.attestation)] = self._fetch_far(search, entry)
@@ -274,7 +297,7 @@ class Inquiry:
         key = entry.attestation.attestor.key
         self._identify(search, key)
         is_first = self._firsts[id] == entry.index
-        counts = self._matters(entry.attestation, entry.index) or self._colleagues.has(fingerprint_of(key), entry.index)
+        counts = self._matters(key, entry.index) or self._colleagues.has(fingerprint_of(key), entry.index)
         if (is_first and counts) or len(self._logged) < self._limit:
             claim = Checker(search.lookup.anchor, self._pins, self._type).logged(search, entry, name)
             known = next((held for held in self._held if (held.id, held.index) == (id, entry.index)), None)
@@ -286,7 +309,7 @@ class Inquiry:
     def _describe(self, claim: Genuine, index: int) -> Known:
         verdict = claim.verdict
         is_wanted = verdict.finding or self._type in (None, claim.type)
-        matters = self._matters(claim.attestation, index)
+        matters = self._matters(claim.attestation.attestor.key, index)
         is_colleague = not matters and self._colleagues.has(verdict.fingerprint, index)
         is_judged = is_wanted and (matters or (is_colleague and verdict.finding))
         dating = claim.dating or self._context.batches.date(verdict.attestor_key, verdict.no_later_than, index)
@@ -441,11 +464,30 @@ class Inquiry:
         )
 
 
-def subjects_to_ask(claims: Sequence[Claim], sha256: str | None) -> list[str]:
-    """The digests with which `Inquiry.ask` begins. A private file's is not among them."""
+def needs_of(claims: Sequence[Claim], sha256: str | None, pins: Pins) -> list[Need]:
+    """The evidence with which `Inquiry.ask` begins. A private file's digest is not named."""
     held = [claim for claim in claims if isinstance(claim, Genuine)]
-    own = [sha256] if sha256 and not _is_private(claims) else []
-    return own + [each.verdict.manifest.sha256 for each in held if each.verdict.manifest] + [each.id for each in held]
+    is_private = _is_private(claims)
+    needs = subjects([sha256] if sha256 and not is_private else [])
+    for claim in held:
+        manifest = claim.verdict.manifest
+        needs += subjects([manifest.sha256, claim.id] if manifest else [claim.id])
+        needs += ("entries", str(claim.index)), ("trees", str(claim.checkpoint.size))
+    # The files of a folder that don't fit into the first request follow in batches.
+    parts = () if is_private or pins.is_empty else (part for claim in held for part in claim.parts)
+    room = max(0, LIMITS["subjects"] - sum(field == "subjects" for field, _ in needs))
+    return needs + subjects(itertools.islice(parts, room))
+
+
+def _needs_of_entry(entry: Entry) -> list[Need]:
+    """The evidence on which the fate of a logged statement depends."""
+    statement = entry.attestation
+    digests = withdrawal_subject(statement), subject_of_key(statement.attestor.key)
+    return [*subjects(digests), ("receipts", statement.leaf_hash().hex())]
+
+
+def _is_finding(attestation: Attestation) -> bool:
+    return nature_of(attestation.statement.predicate_type, attestation.statement.predicate)[1]
 
 
 def _is_private(claims: Sequence[Claim]) -> bool:

@@ -1,20 +1,23 @@
 """The entries of a log about a digest. A node or a look-up file says where to look; each entry is then proven."""
 
+import collections
 import contextlib
 import copy
 import itertools
 import struct
 import time
 import urllib.parse
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
-from ._anchor import Anchor, requiring, rule_for, size_at_last_change, sole_operator, solo_size
+from ._anchor import Anchor, requires_witnesses, requiring, rule_for, size_at_last_change, sole_operator, solo_size
 from ._checkpoint import Checkpoint, parse_checkpoint
+from ._evidence import Need, fetch_evidence, subjects
 from ._identity import Standing, read_standing
 from ._json import fields_of, items_of, object_in, text_of
 from ._memory import Floor, compare_with_memory
 from ._note import parse_note
+from ._parts import CERTIFIED_PATH, WITNESSED_PATH, proof_path, receipt_path
 from ._poll import MOMENT_SECONDS, PAUSE_SECONDS
 from ._proof import Proven, check_proof
 from ._receipt import HEADER, read_receipt
@@ -36,6 +39,8 @@ MAX_LISTED_ENTRIES = 10_000
 PAGE_ENTRIES = 1000
 # Maximum number of pages without a result in one list. Each covers thousands of entries.
 MAX_EMPTY_PAGES = 1000
+# A node adds the evidence about the first 8 and the last 8 entries of a list.
+FOLLOWED_ENTRIES = 16
 RUN_ENTRIES = 65536
 RECORD = struct.Struct(">4sH")
 MAX_SCANNED_BUNDLES = 1024
@@ -89,6 +94,10 @@ class Lookup:
         lookup._last_records = {signed: each for signed, each in self._last_records.items() if not each.failures}
         return lookup
 
+    def prefetch(self, needs: Sequence[Need], *, with_tiles: bool = True) -> None:
+        """Saves later requests, if the source has the route for that. No result depends on it."""
+        fetch_evidence(self.source, self.anchor, needs, with_tiles=with_tiles)
+
     def check_leads_to_present(self, early: Checkpoint) -> None:
         """Refuses a new receipt's checkpoint of an ended epoch, unless the present council's log extends it.
 
@@ -99,7 +108,7 @@ class Lookup:
         if early.size >= change:
             return
 
-        note = parse_note(from_utf8(self.source.file("checkpoint?certified") or b"") or "")
+        note = parse_note(from_utf8(self.source.file(CERTIFIED_PATH) or b"") or "")
         latest = parse_checkpoint(note.text)
         rule_for(self.anchor, latest)(note)
         if latest.size < change or self.tiles(latest).root_at(early.size) != early.root:
@@ -139,6 +148,8 @@ class Search:
         self.sha256 = sha256
         self.chain: bytes | None = None
         self.note: str = ""
+        # Gets the entries on each page of a long list before they are read, to prefetch what they lead to.
+        self.look_ahead: Callable[[Iterator[Entry]], None] | None = None
 
         self._read_head(first)
         # A node certifies the checkpoint of a change just after it has learnt of that change.
@@ -146,6 +157,7 @@ class Search:
         while not first and lookup.may_wait and self.checkpoint.size < size_at_last_change(lookup.anchor):
             time.sleep(PAUSE_SECONDS)
             lookup.may_wait = time.monotonic() < deadline
+            self.source.kept.forget()
             self._read_head(None)
         # If another node has shown enough, this one only lags, and its bad news still counts.
         while not first and lookup.floor and max(self.checkpoint.size, lookup.target) < lookup.floor.size:
@@ -165,18 +177,13 @@ class Search:
         )
         lookup.sizes.add(self.checkpoint.size)
 
-    @property
-    def is_witnessed(self) -> bool:
-        """Whether the reader requires outside witnesses, which cosign only the checkpoint that is served to readers."""
-        required = self.lookup.anchor._required
-        return bool(required and required.fewest)
-
     def _read_head(self, first: "Search | None") -> None:
         anchor = self.lookup.anchor
+        self.lookup.prefetch(subjects([self.sha256]))
         served = self._keep_to(first) if first else None
-        if not served and self.is_witnessed:
+        if not served and requires_witnesses(anchor):
             served = self._read_latest(anchor)
-        self.proof: bytes | None = self._proof_at_checkpoint() if served else self._ask_for_proof()
+        self.proof: bytes | None = self._proof_at_checkpoint() if served else self._latest_proof()
         if self.proof is None:
             self.proven: Proven = served or self._read_latest(anchor)
         else:
@@ -192,13 +199,19 @@ class Search:
         answer = self.source.file(proof_path(self.sha256, size))
         return None if answer is None else text_of(object_in(answer).get("proof")).encode()
 
+    def _latest_proof(self) -> bytes | None:
+        """If the log was opened, the proof is at that checkpoint, like all other evidence."""
+        parts = self.source.kept.parts
+        proof = self._ask_for_proof(parts.size) if parts and parts.size else None
+        return _with_note(proof, parts.note) if parts and proof is not None else self._ask_for_proof()
+
     def _proof_at_checkpoint(self) -> bytes | None:
         size = self.checkpoint.size
         # A writer keeps its responses, and asks about each size of a photo again without naming a checkpoint.
-        proof = self._ask_for_proof() if self.lookup.is_for_writer else None
+        proof = self._latest_proof() if self.lookup.is_for_writer else None
         if not proof or proof.partition(b"\n\n")[2].split(b"\n")[1:2] != [str(size).encode()]:
             proof = self._ask_for_proof(size)
-        return proof and proof.partition(b"\n\n")[0] + b"\n\n" + self.note.encode()
+        return proof and _with_note(proof, self.note)
 
     def _read_proof(self, data: bytes, anchor: Anchor) -> Proven:
         proof = read_proof(data)
@@ -208,7 +221,7 @@ class Search:
         return check_proof(self.sha256, proof, anchor)
 
     def _read_latest(self, anchor: Anchor) -> Proven:
-        self.note = from_utf8(self.source.file("checkpoint") or b"") or ""
+        self.note = from_utf8(self.source.file(WITNESSED_PATH) or b"") or ""
         if not self.note:
             raise unusable("there is no log at this URL")
         note = parse_note(self.note)
@@ -231,7 +244,7 @@ class Search:
         with contextlib.suppress(Failure):
             # A node has the first checkpoint of the council in the receipt of its first entry.
             leaf = hash_of(b"\0", self.tiles.entry(first))
-            note = read_receipt(text_of(self.source.json(f"api/v1/receipts/{leaf.hex()}").get("receipt")).encode()).note
+            note = read_receipt(text_of(self.source.json(receipt_path(leaf.hex())).get("receipt")).encode()).note
             earliest = parse_checkpoint(note.text)
             if first < earliest.size <= self.checkpoint.size and self.tiles.root_at(earliest.size) == earliest.root:
                 # The reader's witnesses have cosigned a log that extends this checkpoint, so it needs none itself.
@@ -272,29 +285,52 @@ class Search:
 
     def receipt(self, entry: Entry) -> bytes:
         """A node's receipt for an entry, unchecked."""
-        return receipt_in(self.source.json(f"api/v1/receipts/{entry.attestation.leaf_hash().hex()}"), entry.envelope)
+        return receipt_in(self.source.json(receipt_path(entry.attestation.leaf_hash().hex())), entry.envelope)
 
     def listed(self, attestor: Vkey | None) -> Iterator[int]:
         query: dict[str, object] = {"attestor": attestor.text} if attestor else {}
         last = -1
-        empty_pages = 0
+        count = empty_pages = 0
         has_more = self.proven.entries != 0
         while has_more:
             page = self.source.json(list_path(self.sha256, **query))
             self.lookup.has_garbled_list |= not isinstance(page.get("attestations"), list)
             indexes = _indexes_in([*items_of(page.get("attestations")), *items_of(page.get("redacted"))])
+            if len(indexes) > FOLLOWED_ENTRIES:
+                self._prefetch_page(indexes[:PAGE_ENTRIES])
             for index in indexes:
                 if not last < index < self.checkpoint.size:
                     return
                 last = index
                 yield index
-            has_more = bool(indexes) and "next" in page
+            count += len(indexes)
+            # A full page has a `next` even if it is the last.
+            has_more = bool(indexes) and "next" in page and count != self.proven.entries
             # A page covers a limited number of entries, which may all be other keys'.
             if attestor and not indexes and isinstance(after := page.get("next"), int) and after > last:
                 last = after
                 empty_pages += 1
                 has_more = empty_pages <= MAX_EMPTY_PAGES
             query["after"] = last
+
+    def _prefetch_page(self, indexes: list[int]) -> None:
+        parts = self.source.kept.parts
+        if not parts or parts.size != self.checkpoint.size:
+            return
+        indexes = [index for index in indexes if 0 <= index < parts.size]
+        # A bundle is less work for both sides than many of its entries with their proofs.
+        counts = collections.Counter(index // WIDTH for index in indexes)
+        scattered = (index for index in indexes if counts[index // WIDTH] < WIDTH // 2)
+        self.lookup.prefetch([("entries", str(index)) for index in scattered], with_tiles=False)
+        if self.look_ahead:
+            self.look_ahead(self.entries_at(indexes))
+
+    def entries_at(self, indexes: Iterable[int]) -> Iterator[Entry]:
+        """The digest's entries among some indexes, unproven and only as far as they can be read."""
+        with contextlib.suppress(Failure):
+            for index in indexes:
+                if found := _attestation_about(self.sha256, self.tiles.entry(index)):
+                    yield Entry(index, *found, [])
 
     def listed_or_proven(self, attestor: Vkey | None) -> Iterator[int]:
         """Like `listed`, but a writer also reads the bundle of the first entry that the proof names.
@@ -476,9 +512,9 @@ class Listing:
         return self.search.chain is not None and not self.lacks_indexes and not has_gap
 
 
-def proof_path(sha256: str, size: int | None = None) -> str:
-    """Without a size, the proof is at the latest checkpoint."""
-    return f"api/v1/subjects/{sha256}/proof" + ("" if size is None else f"?size={size}")
+def _with_note(proof: bytes, note: str) -> bytes:
+    """A proof at a given size has the checkpoint as it was first cosigned, which may be stale by now."""
+    return proof.partition(b"\n\n")[0] + b"\n\n" + note.encode()
 
 
 def list_path(sha256: str, **filters: object) -> str:

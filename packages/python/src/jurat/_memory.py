@@ -87,6 +87,18 @@ def with_memory(anchor: Content | Anchor, memory: Memory) -> Anchor:
     return anchor
 
 
+def without_memory(anchor: Anchor) -> Anchor:
+    if anchor._memory is not None:
+        anchor = copy.copy(anchor)
+        anchor._memory = None
+    return anchor
+
+
+def remembered_sizes(anchor: Anchor) -> list[int]:
+    """The sizes of the checkpoints that a log will be compared with."""
+    return [each.checkpoint.size for each in anchor._memory._seen] if anchor._memory else []
+
+
 def _including(seen: Iterable[Signed], signed: Signed) -> tuple[Signed, ...]:
     # A later epoch outranks any size.
     ordered = sorted((*seen, signed), key=lambda each: (each.checkpoint.epoch or 0, each.checkpoint.size))

@@ -1,15 +1,16 @@
 """The nodes and published copies that are asked. The next one answers if one is silent, behind or unproven."""
 
 import contextlib
-from collections.abc import Callable, Collection, Sequence
+import time
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Generic, TypeVar
 
 from ._anchor import Anchor
+from ._evidence import Need, open_log
 from ._lookup import Lookup
 from ._memory import Floor, Signed
 from ._poll import PATIENCE_SECONDS, Poll, extend, history_at
-from ._prefill import MIN_SUBJECTS, prefill
 from ._proxy import goes_around
 from ._source import Refusal, Responses, Source, unusable
 from ._text import Failure
@@ -67,21 +68,26 @@ class Nodes:
         anchor: Anchor,
         spares: Sequence[str] = (),
         *,
+        needs: Sequence[Need] = (),
         compares_all: bool = False,
-        is_writer: bool = False,
+        responses: Responses | None = None,
     ) -> None:
-        """With `compares_all`, no node is used before its checkpoint was compared with the others'."""
+        """The first node gets the `needs` of the first question at once.
+
+        With `compares_all`, no node is used before its checkpoint was compared with the others'.
+        """
         own = _distinct(urls)
         if not own:
             raise ValueError("the list of nodes is empty")
         spares = [url for url in _distinct(spares) if url not in own and not goes_around(own[0], url)]
 
+        # The time before the first request, in Unix milliseconds.
+        self.began = time.time_ns() // 1_000_000
         # Whether the last question has met an outage at its best source, or found none at all.
         self.is_down = False
-        self._is_writer = is_writer
-        self._responses = Responses(keeps_all=is_writer)
+        self._responses = responses or Responses()
         self._last: tuple[str, float | None, Lookup] | None = None
-        self._poll = Poll(anchor)
+        self._poll = Poll(anchor, self._responses, own[0], needs)
         if len(own + spares) > 1:
             self._order = self._poll.choose(
                 own, spares, compares_all=compares_all, known=Floor(anchor, self._receipts).size
@@ -89,7 +95,9 @@ class Nodes:
             self.anchor = self._poll.anchor
         else:
             self._order = own
-            self.anchor = extend(anchor, history_at(Source(own[0], None, self._responses), anchor)) or anchor
+            source = Source(own[0], None, self._responses)
+            open_log(source, anchor, needs)
+            self.anchor = extend(anchor, history_at(source, anchor)) or anchor
 
     def ask(self, question: Callable[[Lookup], T], grade_of: Callable[[T], Grade] = lambda _: Grade()) -> T:
         """Asks one source after the other until an answer is proven and leaves nothing undecided. Returns the best."""
@@ -132,11 +140,11 @@ class Nodes:
         self._order = _distinct([best.url, *self._order])
         return best.result
 
-    def prefill(self, digests: Collection[str]) -> None:
-        """Saves the next questions their requests about these digests. They report any failure themselves."""
-        if len(digests) >= MIN_SUBJECTS:
+    def prefetch(self, needs: Sequence[Need]) -> None:
+        """Saves the next questions their requests. They report any failure themselves."""
+        if needs:
             with contextlib.suppress(Failure):
-                self.ask(lambda lookup: prefill(lookup, digests, None, is_for_writer=self._is_writer))
+                self.ask(lambda lookup: lookup.prefetch(needs))
 
     def _lookup_at(self, url: str, patience: float | None, target: int) -> Lookup:
         """While a source works, the next question goes on with the tiles and records that it has proven."""

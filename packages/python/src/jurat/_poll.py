@@ -1,21 +1,23 @@
 """The choice among the nodes of a log.
 
-All are asked for their checkpoints, which tells them nothing about the question. The largest one that the anchor
-accepts is the target. Dates don't choose it, since an old checkpoint can be cosigned again.
+The first is asked for the evidence, and the others for their checkpoints, which tells them nothing about the question.
+The largest checkpoint that the anchor accepts is the target. Dates don't choose it, since an old one can be cosigned
+again.
 """
 
 import contextlib
 import queue
-import threading
 import time
-from collections.abc import Callable, Sequence
-from concurrent.futures import Future
-from typing import NamedTuple, TypeVar
+from collections.abc import Sequence
+from typing import NamedTuple
 
 from ._anchor import Anchor, rule_for, size_at_last_change, update_anchor
+from ._background import in_background
 from ._checkpoint import parse_checkpoint
+from ._evidence import Need, open_log
 from ._note import parse_note
-from ._source import Source
+from ._parts import CERTIFIED_PATH, COUNCIL_PATH, WITNESSED_PATH
+from ._source import Responses, Source
 from ._text import Failure, from_utf8
 from ._time import is_stale
 
@@ -26,8 +28,6 @@ PATIENCE_SECONDS = 2.0
 # Time that a preferred node gets to reach the target. The members of a busy council are always a little apart.
 MOMENT_SECONDS = 0.4
 PAUSE_SECONDS = 0.05
-
-T = TypeVar("T")
 
 
 class Head(NamedTuple):
@@ -43,13 +43,18 @@ class Offer(NamedTuple):
     url: str
     history: bytes | None = None
     checkpoint: bytes | None = None
+    responses: Responses | None = None
+    """They join those of the call only if the offer comes in time. A late one could be from before a write."""
 
 
 class Poll:
     """Raises `Failure` only if two histories conflict."""
 
-    def __init__(self, anchor: Anchor) -> None:
+    def __init__(self, anchor: Anchor, responses: Responses, first: str, needs: Sequence[Need]) -> None:
+        """Only the `first` node learns of the `needs`."""
         self.anchor = anchor
+        self._responses = responses
+        self._needs = {first: needs}
         self.target = Head(0, False)
         # Time that the first good answer took.
         self.latency = 0.0
@@ -114,7 +119,7 @@ class Poll:
             offer = Offer(url)
             try:
                 with contextlib.suppress(Failure):
-                    offer = _fetch(url, self.anchor)
+                    offer = _fetch(url, self.anchor, self._needs.get(url, ()), self._responses.keeps_all)
             finally:
                 self._offers.put(offer)
 
@@ -127,6 +132,8 @@ class Poll:
         except queue.Empty:
             return False
         self.silent = [url for url in self.silent if url != offer.url]
+        if offer.responses:
+            self._responses.by_url.update(offer.responses.by_url)
 
         known = self.anchor
         extended = extend(known, offer.history)
@@ -141,28 +148,10 @@ class Poll:
         return True
 
 
-def in_background(work: Callable[[], T]) -> Future[T]:
-    """Unlike a pool's thread, this one lets the program end while a node is silent."""
-    future: Future[T] = Future()
-
-    def run() -> None:
-        try:
-            future.set_result(work())
-        except Exception as error:
-            future.set_exception(error)
-
-    try:
-        threading.Thread(target=run, daemon=True).start()
-    except RuntimeError:
-        # The system allows no further thread, so the nodes are asked in turn.
-        run()
-    return future
-
-
 def history_at(source: Source, anchor: Anchor) -> bytes | None:
     """If a node shows none, the known history still holds, and a verdict that needs a newer one says so."""
     try:
-        return source.file("api/v1/council") if anchor.network else None
+        return source.file(COUNCIL_PATH) if anchor.network else None
     except Failure:
         return None
 
@@ -177,16 +166,22 @@ def extend(anchor: Anchor, history: bytes | None) -> Anchor | None:
         return None
 
 
-def _fetch(url: str, anchor: Anchor) -> Offer:
-    source = Source(url)
-    offered = in_background(lambda: history_at(source, anchor))
-    checkpoint = source.file("checkpoint?certified")
-    history = offered.result()
+def _fetch(url: str, anchor: Anchor, needs: Sequence[Need], keeps_all: bool) -> Offer:
+    responses = Responses(keeps_all=keeps_all)
+    source = Source(url, None, responses)
+    open_log(source, anchor, needs)
+    checkpoint: bytes | None
+    if parts := source.kept.parts:
+        checkpoint, history = parts.note.encode(), history_at(source, anchor)
+    else:
+        offered = in_background(lambda: history_at(source, anchor))
+        checkpoint = source.file(CERTIFIED_PATH)
+        history = offered.result()
     with contextlib.suppress(Failure):
         # Only the other checkpoint has the cosignatures of outside witnesses, and a published copy may have no other.
         if not _head_of(checkpoint, extend(anchor, history) or anchor):
-            checkpoint = source.file("checkpoint")
-    return Offer(url, history, checkpoint)
+            checkpoint = source.file(WITNESSED_PATH)
+    return Offer(url, history, checkpoint, responses)
 
 
 def _head_of(data: bytes | None, anchor: Anchor) -> Head | None:

@@ -7,6 +7,7 @@ from typing import TypeVar
 from ._checkpoint import Checkpoint
 from ._identity import Standing, Voucher
 from ._json import fields_of, items_of, text_of
+from ._parts import proof_path
 from ._reader import Reader, prefixed
 from ._receipt import is_included
 from ._source import Source, unusable
@@ -75,6 +76,11 @@ class _KeyRecord:
 
 def _subject_of(topic: bytes) -> str:
     return (b"standing" + sha256(topic)[8:]).hex()
+
+
+def subject_of_key(key: bytes) -> str:
+    """The subject of a key's records."""
+    return _subject_of(KEY + key)
 
 
 def _read_federation(id: str, body: bytes) -> Voucher:
@@ -198,7 +204,7 @@ class Records:
     def _ask(self, topic: bytes) -> _Last:
         checkpoint = self._checkpoint
         subject = _subject_of(topic)
-        answer = self._source.json(f"api/v1/subjects/{subject}/proof?size={checkpoint.size}")
+        answer = self._source.json(proof_path(subject, checkpoint.size))
         proof = read_proof(text_of(answer.get("proof")).encode())
         if proof.sha256 != subject:
             raise unusable("the proof is about another subject")

@@ -1,11 +1,12 @@
 """Requests to a node or a published copy, bounded in time, size and number. No error quotes the URL."""
 
+import collections
 import contextlib
 import math
 import re
 import ssl
 import time
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Collection
 from dataclasses import dataclass
 
 import urllib3
@@ -13,6 +14,7 @@ from urllib3.exceptions import HTTPError, InvalidHeader, ProtocolError
 
 from ._http import send
 from ._json import object_in, text_of
+from ._parts import Parts
 from ._text import Failure, Unreadable, quoted
 from ._text import unusable as unusable
 
@@ -22,9 +24,8 @@ TIMEOUT_SECONDS = 45
 MAX_ANSWER_BYTES = 256 * (2 + 65535)
 # Bytes per second below which an answer is given up, once the patience is over.
 LEAST_SPEED = 256
-# Maximum size of a writer's kept responses. Further ones are requested again.
+# Maximum size of the responses that a writer keeps of one node. Further ones are requested again.
 MAX_KEPT_BYTES = 8 * 1024 * 1024
-MAX_PREFILLED_BYTES = 32 * 1024 * 1024
 MAX_ATTEMPTS = 5
 MAX_PAUSE_SECONDS = 30
 MAX_DETAIL_CHARACTERS = 500
@@ -68,59 +69,61 @@ def failure_of(status: int, retry_after: int, problem: dict[str, object], refusa
     return failure
 
 
-class Responses:
-    """The responses that need no request: those that came in bulk, and those that a writer has got since it last logged
-    an entry. A photo's sizes lead to the same look-ups.
-    """
+class Kept:
+    """The responses of one node that need no request."""
 
-    def __init__(self, *, keeps_all: bool) -> None:
-        self._keeps_all = keeps_all
-        self._kept: dict[str, Answer] = {}
+    def __init__(self) -> None:
+        # Those that came as evidence, since the log was opened.
+        self.parts: Parts | None = None
+        self.has_failed_to_open = False
+        self._answers: dict[str, Answer] = {}
         self._bytes = 0
-        self._prefilled: dict[str, Answer] = {}
 
-    def get(self, url: str, send: Callable[[], Answer], *, is_write: bool) -> Answer:
-        """Returns a kept response, or else sends the request. After a write, any response may be outdated."""
-        if is_write:
-            self.forget()
-            return send()
-        if known := self._prefilled.get(url) or self._kept.get(url):
-            return known
-        answer = send()
-        size = len(url) + len(answer.body)
-        if self._keeps_all and answer.status in LASTING and self._bytes + size <= MAX_KEPT_BYTES:
-            self._kept[url] = answer
+    def get(self, path: str) -> Answer | None:
+        body = self.parts.get(path) if self.parts else None
+        return self._answers.get(path) if body is None else Answer(200, 0, body)
+
+    def add(self, path: str, answer: Answer) -> None:
+        size = len(path) + len(answer.body)
+        if answer.status in LASTING and self._bytes + size <= MAX_KEPT_BYTES:
+            self._answers[path] = answer
             self._bytes += size
-        return answer
-
-    def prefill(self, bodies: Iterable[tuple[str, bytes]]) -> None:
-        """Takes the bodies for some URLs in place of the last ones, as many as fit."""
-        self._prefilled = {}
-        size = 0
-        for url, body in bodies:
-            size += len(url) + len(body)
-            if size > MAX_PREFILLED_BYTES:
-                return
-            self._prefilled[url] = Answer(200, 0, body)
 
     def forget(self) -> None:
-        self._kept.clear()
+        self.parts = None
+        self._answers.clear()
         self._bytes = 0
-        self._prefilled.clear()
+
+
+class Responses:
+    """The kept responses of one call, by the URLs of their nodes."""
+
+    def __init__(self, *, keeps_all: bool = False) -> None:
+        """A writer `keeps_all` until it logs an entry, since a photo's sizes lead to the same look-ups."""
+        self.keeps_all = keeps_all
+        self.by_url: dict[str, Kept] = collections.defaultdict(Kept)
+
+    def forget(self) -> None:
+        for kept in self.by_url.values():
+            kept.forget()
 
 
 class Source:
     def __init__(self, url: str, patience: float | None = None, responses: Responses | None = None) -> None:
         """With `patience`, the source is given up once it fails, or is silent or busy for so many seconds."""
         # A URL that was copied from a node's page has a fragment, which would swallow the paths.
-        self._url = re.sub("#[^@]*$", "", url.strip()).removesuffix("/")
+        self.url = re.sub("#[^@]*$", "", url.strip()).removesuffix("/")
         self._patience = patience
-        self._responses = responses
+        self._responses = responses or Responses()
         self.is_given_up = False
         # Whether a request got no response, or one that asks to try again.
         self.had_outage = False
         # Number of submissions that may have been logged although no response says so.
         self.lost_writes = 0
+
+    @property
+    def kept(self) -> Kept:
+        return self._responses.by_url[self.url]
 
     def file(self, path: str) -> bytes | None:
         answer = self.request(path, None)
@@ -130,14 +133,25 @@ class Source:
         return object_in(self.request(path, None).success())
 
     def request(self, path: str, body: bytes | None) -> Answer:
-        if self._responses is None:
+        if body:
+            # After a write, any response may be outdated.
+            self._responses.forget()
             return self._send(path, body)
-        return self._responses.get(f"{self._url}/{path}", lambda: self._send(path, body), is_write=bool(body))
+        answer = self.kept.get(path)
+        if not answer:
+            answer = self._send(path, None)
+            if self._responses.keeps_all:
+                self.kept.add(path, answer)
+        return answer
 
-    def prefill(self, bodies: Iterable[tuple[str, bytes]]) -> None:
-        """Answers the next requests for some paths with these bodies."""
-        if self._responses:
-            self._responses.prefill((f"{self._url}/{path}", body) for path, body in bodies)
+    def try_once(self, path: str) -> Answer | None:
+        """Sends a request that only saves others. Its failure is no outage, unless it ends the patience."""
+        trial = Source(self.url, self._patience)
+        with contextlib.suppress(Failure):
+            return None if self.is_given_up else trial._attempt(path, None)
+        if trial.is_given_up:
+            self.is_given_up = self.had_outage = True
+        return None
 
     def waits_out(self, retry_after: int, attempt: int) -> bool:
         """Pauses after a node was busy, and returns whether to try again."""
@@ -180,7 +194,7 @@ class Source:
         data = bytearray()
         # A submission counts as lost until a response says what became of it.
         self.lost_writes += bool(body)
-        with contextlib.closing(send(f"{self._url}/{path}", body, patience)) as response:
+        with contextlib.closing(send(f"{self.url}/{path}", body, patience)) as response:
             begun = time.monotonic()
             while piece := response.read1(1 << 16, decode_content=True):
                 data += piece

@@ -32,6 +32,8 @@ class Confirmation:
     receipt: bytes
     index: int
     no_later_than: str | None
+    batch_time: int | None
+    """That of the receipt's checkpoint, in Unix milliseconds."""
 
 
 @dataclass(eq=False)
@@ -129,7 +131,8 @@ def _confirm(
     receipt = read_receipt(data)
     if receipt.extra != submission.envelope:
         raise unusable("the node sent another entry's receipt")
-    lookup.check_leads_to_present(parse_checkpoint(receipt.note.text))
+    checkpoint = parse_checkpoint(receipt.note.text)
+    lookup.check_leads_to_present(checkpoint)
     try:
         no_later_than = _date_of(receipt, submission.leaf, nodes)
     except Failure as failure:
@@ -137,7 +140,7 @@ def _confirm(
             raise
         nodes.check_log(lookup.source)
         no_later_than = _date_of(receipt, submission.leaf, nodes)
-    submission.confirmation = Confirmation(data, receipt.index, no_later_than)
+    submission.confirmation = Confirmation(data, receipt.index, no_later_than, checkpoint.batch_time)
 
 
 def _date_of(receipt: Receipt, leaf: bytes, nodes: WriterNodes) -> str | None:

@@ -16,6 +16,7 @@ from ._checkpoint import BATCH, Checkpoint, parse_checkpoint
 from ._identity import Standing, may_be_stolen
 from ._json import object_in, text_of
 from ._lookup import Search
+from ._parts import receipt_path
 from ._receipt import read_receipt
 from ._text import Failure
 from ._time import format_milliseconds, is_before
@@ -250,7 +251,7 @@ class Batches:
         if index in self._receipts:
             return self._receipts[index]
         self._receipts[index] = None
-        answer = search.source.file(f"api/v1/receipts/{search.tiles.leaf(index).hex()}")
+        answer = search.source.file(receipt_path(search.tiles.leaf(index).hex()))
         if answer is None:
             return None
 

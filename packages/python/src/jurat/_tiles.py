@@ -1,15 +1,20 @@
 """A log's tree, read from its tiles (C2SP tlog-tiles) and checked against a checkpoint."""
 
 import contextlib
+import functools
 import hashlib
+from typing import NamedTuple
 
 from ._checkpoint import Checkpoint
 from ._json import items_of, text_of
+from ._parts import entry_path
 from ._receipt import is_included
 from ._source import Source, unusable
 from ._text import Failure, sha256
 
 WIDTH = 256
+# Number of entries whose proofs stay verified. A verdict reads each several times.
+RECENT_ENTRIES = 4
 CUT_SHORT = "the data is cut short"
 MISMATCH = "the log's tiles don't match its checkpoint"
 
@@ -52,6 +57,20 @@ def is_prefix(old_size: int, old_root: bytes, size: int, root: bytes, proof: lis
     return is_included(hashes[0], index, index + 1, old_root, left)
 
 
+class _Included(NamedTuple):
+    entry: bytes
+    hashes: list[bytes]
+
+
+@functools.lru_cache(maxsize=RECENT_ENTRIES)
+def _included_in(part: bytes, index: int, size: int, root: bytes) -> _Included | None:
+    """Reads a part that has the number of hashes in an entry's inclusion proof, those hashes, and the entry."""
+    end = 1 + 32 * part[0]
+    entry, hashes = part[end:], [part[at : at + 32] for at in range(1, end, 32)]
+    is_proven = end <= len(part) and is_included(sha256(b"\0", entry), index, size, root, hashes)
+    return _Included(entry, hashes) if is_proven else None
+
+
 class Tiles:
     def __init__(self, source: Source, checkpoint: Checkpoint) -> None:
         self._source = source
@@ -88,6 +107,8 @@ class Tiles:
 
     def prove(self, index: int, entry: bytes) -> list[bytes]:
         """The inclusion proof of an entry."""
+        if (sent := self._sent(index)) and sent.entry == entry:
+            return sent.hashes
         hashes = []
         start = 0
         end = self._size
@@ -103,6 +124,8 @@ class Tiles:
 
     def entry(self, index: int) -> bytes:
         """An entry, unchecked."""
+        if sent := self._sent(index):
+            return sent.entry
         number, place = divmod(index, WIDTH)
         if number not in self._last_bundle:
             bundle = self._fetch("entries", number, self._size)
@@ -111,7 +134,14 @@ class Tiles:
 
     def leaf(self, index: int) -> bytes:
         """An entry's leaf hash, unchecked."""
-        return self._subtree(index, index + 1)
+        sent = self._sent(index)
+        return sha256(b"\0", sent.entry) if sent else self._subtree(index, index + 1)
+
+    def _sent(self, index: int) -> _Included | None:
+        """An entry that came as evidence, if its proof holds. It needs no bundle and no tile."""
+        parts = self._source.kept.parts
+        part = parts.get(entry_path(index, self._size)) if parts else None
+        return _included_in(part, index, self._size, self._root) if part else None
 
     def _subtree(self, start: int, end: int, cut: int = 0) -> bytes:
         """The hash of a range of leaves, made of stored hashes of which none spans `cut`."""

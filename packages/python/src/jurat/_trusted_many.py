@@ -9,8 +9,8 @@ from ._anchor import Anchor, read_anchor
 from ._batches import MAX_FAILED_ITEMS, bytes_in, in_batches, refuse_single
 from ._claim import Claim, Genuine
 from ._content import Content
+from ._evidence import Need
 from ._identity import Federation, Pins
-from ._inquiry import subjects_to_ask
 from ._nodes import Nodes, Urls
 from ._trusted import NotTrusted, Receipts, Statement, list_of, vouching_statement
 from ._verify import Question
@@ -44,7 +44,7 @@ class _Checked:
 
     question: Question
     claims: list[Claim]
-    subjects: list[str]
+    needs: list[Need]
 
 
 def trusted_many(
@@ -87,15 +87,15 @@ def trusted_many(
             try:
                 question = Question(file, None, pins, type)
                 claims = question.check(list_of(evidence, None), known)
-                subjects = subjects_to_ask(claims, question.digest_to_send(claims)) if nodes else []
+                needs = question.needs(claims) if nodes else []
             except Exception as error:
                 yield file, error
             else:
-                yield file, _Checked(question, claims, subjects)
+                yield file, _Checked(question, claims, needs)
 
     for batch in in_batches(checked(), lambda pair: _bytes_of(*pair)):
         if nodes:
-            nodes.prefill({subject for _, one in batch if isinstance(one, _Checked) for subject in one.subjects})
+            nodes.prefetch([need for _, one in batch if isinstance(one, _Checked) for need in one.needs])
         for file, one in batch:
             result = _statement_or_error(one, nodes, now) if isinstance(one, _Checked) else one
             if isinstance(result, Statement):

@@ -9,12 +9,15 @@ from dataclasses import dataclass
 from ._anchor import Anchor, read_anchor
 from ._claim import Checker, Claim, Genuine, failed
 from ._content import Content, digest, path_of, read
+from ._evidence import Need
 from ._identity import Federation, Pins
-from ._inquiry import Inquiry
+from ._inquiry import Inquiry, needs_of
 from ._lookup import Listing, Lookup
-from ._manifest import MAX_MANIFEST_BYTES
+from ._manifest import MAX_MANIFEST_BYTES, Manifest
+from ._memory import without_memory
 from ._nodes import Grade, Nodes, Urls
 from ._receipt import MAX_RECEIPT_BYTES
+from ._source import Responses
 from ._text import Failure
 from ._verdict import Judgement, Verdict, judged
 
@@ -70,7 +73,7 @@ def verify(
       `NAME@sha256:HEX`.
     - `manifest` lists the file, or describes the folder at the path `file`. The receipt is then the manifest's.
     - `node` asks this node or published copy for findings, withdrawals and thefts, and whether the receipt is of its
-      history. Of a list of URLs, the first with the largest checkpoint is asked, and the next if that one fails.
+      history. Of a list of URLs, the first is asked, and another if that one fails or is behind it.
       Without it, nothing is sent anywhere.
     - `now` is the time against which the age of the log's answer is measured, by default the present.
     """
@@ -112,6 +115,7 @@ class Question:
         self._name = name or path_of(file)
         self._pins = pins
         self._type = wanted_type
+        self._compared: dict[str, Manifest] = {}
 
     def inquire(
         self,
@@ -121,17 +125,33 @@ class Question:
         node: Urls | None,
         *,
         limit: int = 0,
+        responses: Responses | None = None,
     ) -> Inquiry:
+        """`responses` are those that the caller has got from the node already."""
         try:
             known = read_anchor(anchor, network=network)
-            nodes = None if node is None else Nodes(node, known)
         except Failure as failure:
             return Inquiry([failed(failure)], self._pins, self._type)
-        return self.ask(self.check(evidence, nodes.anchor if nodes else known), nodes, limit)
+        if node is None:
+            return self.ask(self.check(evidence, known), None, limit)
+
+        # The receipts decide what the first request may name. Its response may show that their signers have left the
+        # council, so nothing is remembered before.
+        evidence = [_in_memory(each) for each in evidence]
+        provisional = without_memory(known)
+        claims = self.check(evidence, provisional)
+        try:
+            nodes = Nodes(node, known, needs=self.needs(claims), responses=responses)
+        except Failure as failure:
+            return Inquiry([failed(failure)], self._pins, self._type)
+        return self.ask(claims if nodes.anchor is provisional else self.check(evidence, nodes.anchor), nodes, limit)
 
     def check(self, evidence: Iterable[Evidence], anchor: Anchor) -> list[Claim]:
-        checker = Checker(anchor, self._pins, self._type)
+        checker = Checker(anchor, self._pins, self._type, self._compared)
         return [self._check(checker, each) for each in evidence]
+
+    def needs(self, claims: Sequence[Claim]) -> list[Need]:
+        return needs_of(claims, self.digest_to_send(claims), self._pins)
 
     def digest_to_send(self, claims: Sequence[Claim]) -> str | None:
         """If there are receipts and none holds, the digest is not sent: one may belong to a private manifest."""
@@ -155,6 +175,12 @@ class Question:
             return checker.file(self.sha256, self._name, receipt)
         manifest = read(evidence.manifest, MAX_MANIFEST_BYTES)
         return checker.listed(self._folder or self.sha256, self._name, receipt, manifest)
+
+
+def _in_memory(evidence: Evidence) -> Evidence:
+    """A stream can be read only once."""
+    receipt = read(evidence.receipt, MAX_RECEIPT_BYTES)
+    return Evidence(receipt, None if evidence.manifest is None else read(evidence.manifest, MAX_MANIFEST_BYTES))
 
 
 def _grade_of(inquiry: Inquiry) -> Grade:

@@ -93,9 +93,11 @@ def id_of(receipt: bytes) -> str:
     return withdrawal_subject(parse_attestation(read_receipt(receipt).extra))
 
 
-def log_one(submission: Submission, sha256: str, nodes: WriterNodes, checker: Checker) -> Attested:
-    submit([submission], nodes)
-    return accept(submission.confirmed().receipt, sha256, replace(checker, anchor=nodes.anchor))
+def log_all(signed: Mapping[str, Submission], nodes: WriterNodes, checker: Checker) -> list[Attested]:
+    """Submits statements by their subjects in one request, and raises the first failure."""
+    submit(list(signed.values()), nodes)
+    current = replace(checker, anchor=nodes.anchor)
+    return [accept(each.confirmed().receipt, sha256, current) for sha256, each in signed.items()]
 
 
 def accept(receipt: bytes, sha256: str, checker: Checker) -> Attested:

@@ -1,17 +1,25 @@
-"""A writer's nodes. None learns a digest or gets a statement before it has shown the right log."""
+"""A writer's nodes. None gets a statement before it has shown the right log. Only the first learns digests earlier."""
 
 from collections.abc import Sequence
 
 from ._anchor import Anchor, requiring, solo_size, update_anchor
+from ._evidence import Need
 from ._memory import Signed
 from ._nodes import Nodes, Urls
-from ._source import Source, unusable
+from ._parts import CERTIFIED_PATH, COUNCIL_PATH
+from ._source import Responses, Source, unusable
 from ._text import Failure, from_utf8, parse_decimal
 
 
 class WriterNodes(Nodes):
     def __init__(
-        self, urls: Urls, anchor: Anchor, *, is_routine: bool = False, receipts: Sequence[Signed] = ()
+        self,
+        urls: Urls,
+        anchor: Anchor,
+        *,
+        needs: Sequence[Need] = (),
+        is_routine: bool = False,
+        receipts: Sequence[Signed] = (),
     ) -> None:
         """`receipts` are the checkpoints of those at hand, which the log must reach."""
         self._receipts = receipts
@@ -20,7 +28,14 @@ class WriterNodes(Nodes):
         self._checked: set[str] = set()
         try:
             # A fresh receipt has no outside witnesses.
-            super().__init__(urls, requiring(anchor, None), spares, compares_all=is_routine, is_writer=True)
+            super().__init__(
+                urls,
+                requiring(anchor, None),
+                spares,
+                needs=needs,
+                compares_all=is_routine,
+                responses=Responses(keeps_all=True),
+            )
         except Failure as conflict:
             raise _other_log(conflict) from None
 
@@ -34,7 +49,7 @@ class WriterNodes(Nodes):
 
         Learns the council's later epochs.
         """
-        history = source.file("api/v1/council") if self.anchor.network else None
+        history = source.file(COUNCIL_PATH) if self.anchor.network else None
         try:
             if history:
                 self.anchor = update_anchor(self.anchor, history)
@@ -45,7 +60,7 @@ class WriterNodes(Nodes):
         if history and solo is None:
             return
         # An empty log may have no checkpoint.
-        checkpoint = source.file("checkpoint?certified") or b""
+        checkpoint = source.file(CERTIFIED_PATH) or b""
         origin, _, rest = (from_utf8(checkpoint) or "").partition("\n")
         if checkpoint and all(log.name != origin for log in self.anchor._policy.logs):
             raise _other_log("the anchor doesn't list its origin")
