@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { gzipSync } from "node:zlib";
+import { isEvidence } from "../stories/evidence.js";
 
 const HTTP = "http://127.0.0.1:3128";
 const SOCKS = "socks5://127.0.0.1:1080";
@@ -17,6 +18,8 @@ const moved =
       : { status, headers: { location: `${site}/moved${request.path}` } };
 
 const isSubmission = ({ path }) => path.includes("wait=receipt");
+/** With the evidence route, a verdict takes only one request. */
+const withoutEvidence = ({ path }) => (isEvidence(path) ? { status: 404 } : undefined);
 const none = (isWrong) => (network) =>
   assert.deepEqual(
     network.requests.filter(isWrong).map(({ path }) => path),
@@ -156,12 +159,17 @@ export const situations = () => ({
   "Retry-After has seconds": busy((end) => Math.ceil((end - Date.now()) / 1000)),
   "Retry-After has a date": busy((end) => new Date(end).toUTCString()),
   "a connection is used again": {
+    answer: withoutEvidence,
     check: ({ requests }) => assert.ok(new Set(requests.map(({ socket }) => socket)).size < requests.length),
   },
   "a server closes a connection as it is used again": {
-    answer({ socket }) {
+    answer(request) {
+      const { socket } = request;
       if (socket.wasUsed && !this.hasClosed) this.hasClosed = socket.destroy();
       socket.wasUsed = true;
+      return withoutEvidence(request);
     },
   },
+  "a node is too busy for evidence": { answer: ({ path }) => (isEvidence(path) ? { status: 503 } : undefined) },
+  "a firewall refuses the evidence route": { answer: ({ path }) => (isEvidence(path) ? { status: 403 } : undefined) },
 });

@@ -85,16 +85,14 @@ export class Forger extends Liar {
     return head + this.sign(text.replace(BATCH_TIME, `${seconds}000`), seconds);
   }
 
-  /** @param {import("node:http").IncomingMessage} request */
-  async answer(request) {
+  /** @param {string} route */
+  async respond(route) {
     const { end, hidesDates } = this.forgery;
-    const route = request.url;
     if (end && route.startsWith("/checkpoint")) {
       const { proof } = JSON.parse(await get(`${this.node}/api/v1/subjects/${"0".repeat(64)}/proof?size=${end}`));
       return { status: 200, body: this.redate(proof.slice(proof.indexOf("\n\n") + 2)) };
     }
-    if (end && route.endsWith("/proof")) request.url += `?size=${end}`;
-    const honest = await super.answer(request);
+    const honest = await super.respond(end && route.endsWith("/proof") ? `${route}?size=${end}` : route);
     if (honest.status !== 200 || !/\/receipts\/|\/proof/.test(route)) return honest;
 
     const answer = JSON.parse(honest.body);

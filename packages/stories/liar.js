@@ -10,6 +10,7 @@ import { parseNote } from "../js/src/note.js";
 import { readReceipt } from "../js/src/receipt.js";
 import { Source } from "../js/src/source.js";
 import { Tiles } from "../js/src/tiles.js";
+import { EVIDENCE, isEvidence, LIES_ABOUT_PARTS, retold } from "./evidence.js";
 
 /** @import { TestContext } from "node:test" */
 /** @typedef {{ status: number, body: Buffer | string }} Reply */
@@ -39,6 +40,7 @@ function withRows({ body }, isKept) {
 }
 
 const LIST = /\/attestations\?/;
+const WHOLE = new RegExp(`^${EVIDENCE}$`);
 
 /**
  * The ways to spoil a response, each with the routes to which it applies.
@@ -71,7 +73,22 @@ const SPOILERS = {
       return { body: JSON.stringify({ ...answer, receipt: await laterReceipt(url, answer.receipt) }) };
     },
   },
+  "is refused with 503": { routes: WHOLE, spoil: async () => ({ status: 503, body: "" }) },
+  ...Object.fromEntries(
+    Object.entries(LIES_ABOUT_PARTS).map(([how, change]) => [
+      how,
+      { routes: WHOLE, spoil: async ({ body }) => ({ body: change(body) }) },
+    ]),
+  ),
 };
+
+/**
+ * A reader that misses a proof in its evidence may ask again without a size. An earlier proof would then show the whole log
+ * as it was, which is another lie.
+ * @param {Lie} lie
+ * @param {string} route
+ */
+const isAbout = (lie, route) => lie.route === route || (!lie.state && lie.route.startsWith(`${route}?size=`));
 
 /** Returns all single lies about a route. @param {string} route @param {State} [state] @returns {Lie[]} */
 export const liesAbout = (route, state) =>
@@ -91,6 +108,12 @@ export class Liar {
   submitted = [];
   /** The node's responses since its last entry. @type {Map<string, Reply>} */
   replies = new Map();
+  /** Clients remember a URL that has refused the evidence route, so the relay then moves to another. */
+  moves = 0;
+
+  get url() {
+    return this.moves === 0 ? this.origin : `${this.origin}/moved-${this.moves}`;
+  }
 
   /** @param {TestContext} t @param {string} node */
   async start(t, node) {
@@ -101,7 +124,7 @@ export class Liar {
     });
     await once(server.listen(0, "127.0.0.1"), "listening");
     t.after(() => server.close().closeAllConnections());
-    this.url = `http://127.0.0.1:${server.address().port}`;
+    this.origin = `http://127.0.0.1:${server.address().port}`;
     return this;
   }
 
@@ -112,15 +135,39 @@ export class Liar {
 
   /** @param {import("node:http").IncomingMessage} request @returns {Promise<Reply>} */
   async answer(request) {
-    const { url: route, method } = request;
-    if (method === "POST") {
+    if (request.method === "POST") {
       this.submitted.push(String(await buffer(request)));
       return { status: 403, body: '{"title":"refused","detail":"this relay logs nothing"}' };
     }
-    this.routes.add(route);
-    const lie = this.lies.find((one) => one.route === route);
+    const route = request.url.replace(/^\/moved-\d+/, "");
+    if (!isEvidence(route)) return this.respond(route);
+
+    const evidence = await retold(
+      route,
+      (asked) => this.honest(asked),
+      (part) => this.respond(part),
+    );
+    const told = await this.spoiled(EVIDENCE, evidence);
+    if (told.status !== evidence.status) this.moves += 1;
+    return told;
+  }
+
+  /** Returns the response to a single request, or the body of a part. @param {string} route @returns {Promise<Reply>} */
+  async respond(route) {
+    return this.spoiled(route, await this.honest(route));
+  }
+
+  /** @param {string} route */
+  async honest(route) {
     const honest = this.replies.get(route) ?? (await reply(this.node + route));
     this.replies.set(route, honest);
+    return honest;
+  }
+
+  /** @param {string} route @param {Reply} honest */
+  async spoiled(route, honest) {
+    this.routes.add(route);
+    const lie = this.lies.find((one) => isAbout(one, route));
     if (!lie || honest.status !== 200) return honest;
     return { ...honest, ...(await SPOILERS[lie.how].spoil(honest, lie, this.node)) };
   }

@@ -13,6 +13,7 @@ import { promisify } from "node:util";
 import { attest, fetchFederation, judge, readKey, withdrawAll } from "../js/src/index.js";
 import { Log } from "../js/test/log.js";
 import { freeAddress } from "../js/test/ports.js";
+import { isEvidence, retold } from "./evidence.js";
 
 const { JURAT_BIN, JURAT_PYTHON = "python3" } = process.env;
 const beside = (path) => fileURLToPath(new URL(path, import.meta.url));
@@ -38,9 +39,17 @@ async function front(route, change = (body) => body) {
     if (!node) return;
     if (node === REFUSE) return response.writeHead(403, { connection: "close" }).end('{"detail":"not today"}');
     if (node === DOWN) return response.writeHead(500, { connection: "close" }).end();
-    const answer = await get(node + url, { method, body: method === "POST" ? await buffer(request) : undefined });
-    const body = Buffer.from(await answer.arrayBuffer());
-    response.writeHead(answer.status, { connection: "close" }).end(change(body, url));
+    const sent = method === "POST" ? await buffer(request) : undefined;
+    async function forward(path) {
+      const answer = await get(node + path, { method, body: sent });
+      return { status: answer.status, body: Buffer.from(await answer.arrayBuffer()) };
+    }
+    async function respond(path, honest) {
+      const { status, body } = await honest();
+      return { status, body: change(body, path) };
+    }
+    const { status, body } = await (isEvidence(url) ? retold(url, forward, respond) : respond(url, () => forward(url)));
+    response.writeHead(status, { connection: "close" }).end(body);
   });
   servers.push(server);
   await once(server.listen(0, "127.0.0.1"), "listening");

@@ -16,6 +16,7 @@ import { promisify } from "node:util";
 import { attest, judge, Memory, readKey, verify, verifyProof, withMemory } from "../js/src/index.js";
 import { leafHash, parseAttestation } from "../js/src/statement.js";
 import { freeAddress } from "../js/test/ports.js";
+import { isEvidence, retold } from "./evidence.js";
 import { laterReceipt } from "./liar.js";
 import { signedNote } from "./node-keys.js";
 import { outcomesInPage } from "./packed-page.js";
@@ -66,10 +67,14 @@ async function until(condition) {
   }
 }
 
-/** Returns the URL of a server that answers each request with `respond(path, body)`. */
+/** Returns the URL of a server that answers each request with `respond(path, body)`, and each part of the evidence. */
 async function relay(respond) {
   const server = createServer(async (request, response) => {
-    const { status, body } = await respond(request.url, request.method === "POST" ? await buffer(request) : undefined);
+    const { url, method } = request;
+    const sent = method === "POST" ? await buffer(request) : undefined;
+    const { status, body } = await (isEvidence(url)
+      ? retold(url, forward, (path) => respond(path))
+      : respond(url, sent));
     response.writeHead(status, { connection: "close" }).end(body);
   });
   servers.push(server);
@@ -263,6 +268,8 @@ async function attestThroughForger(name, round) {
 const recorded = new Map();
 async function replay(path) {
   if (!recorded.has(path)) recorded.set(path, await forward(path));
+  // The evidence has only proofs with a size, but a reader that waits for a newer checkpoint may ask without one.
+  if (path.includes("/proof?")) await replay(path.split("?")[0]);
   return recorded.get(path);
 }
 

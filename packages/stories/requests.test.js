@@ -141,7 +141,8 @@ for (const [language, client] of Object.entries(clients)) {
     const name = `${language} lagging`;
     await client.attest(client.file(name), log.url, {});
     const frozen = new Map();
-    const lagging = await log.proxy(context, /./, (body, { url }) => frozen.get(url) ?? frozen.set(url, body).get(url));
+    const freeze = (body, { url }) => frozen.get(url) ?? frozen.set(url, body).get(url);
+    const lagging = await log.proxy(context, /^(?!\/api\/v1\/evidence)/, freeze);
     for (const path of ["checkpoint?certified", `api/v1/subjects/${await digest(Buffer.from(name))}/proof`]) {
       await (await fetch(`${lagging}/${path}`)).arrayBuffer();
     }

@@ -62,6 +62,13 @@ export class Tiles {
 
   /** Returns the inclusion proof of an entry. @param {bigint} index @param {Uint8Array} entry */
   async prove(index, entry) {
+    const hashes = await this.siblingsOf(index);
+    if (!isIncluded({ leaf: hash([0], entry), index, size: this.size, root: this.root, hashes })) throw mismatch();
+    return hashes;
+  }
+
+  /** Returns the hashes beside the path from a leaf to the root, unchecked. @param {bigint} index */
+  async siblingsOf(index) {
     const hashes = [];
     let from = 0n;
     let to = this.size;
@@ -71,8 +78,6 @@ export class Tiles {
       if (index < middle) to = middle;
       else from = middle;
     }
-
-    if (!isIncluded({ leaf: hash([0], entry), index, size: this.size, root: this.root, hashes })) throw mismatch();
     return hashes;
   }
 

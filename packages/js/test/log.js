@@ -9,6 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { setTimeout as pause } from "node:timers/promises";
+import { EVIDENCE, isEvidence, retold } from "../../stories/evidence.js";
 import { StillTrusted, withdrawAll } from "../src/index.js";
 
 const { JURAT_BIN, JURAT_NO_SKIPPING } = process.env;
@@ -90,16 +91,27 @@ export class Log {
     rmSync(this.folder, { recursive: true });
   }
 
-  /** Returns the URL of a proxy that changes the answers to some paths: into another body, a status, or a whole response. */
+  /**
+   * Returns the URL of a proxy that changes the answers to some paths: into another body, a status, or a whole response.
+   * It changes each part of the evidence by its own path, unless `paths` matches the evidence route itself.
+   */
   async proxy(test, paths, change) {
     const server = createServer(async (request, response) => {
-      const body = request.method === "POST" ? await buffer(request) : undefined;
-      const answer = await fetch(this.url + request.url, { method: request.method, body });
-      const bytes = Buffer.from(await answer.arrayBuffer());
-      const changed = paths.test(request.url) ? change(bytes, request) : bytes;
-      if (typeof changed === "number") response.writeHead(changed).end();
-      else if (changed?.headers) response.writeHead(changed.status, changed.headers).end(changed.body);
-      else response.writeHead(answer.status).end(changed);
+      const { method, url, headers } = request;
+      const sent = method === "POST" ? await buffer(request) : undefined;
+      const forward = async (route) => {
+        const answer = await fetch(this.url + route, { method, body: sent });
+        return { status: answer.status, body: Buffer.from(await answer.arrayBuffer()) };
+      };
+      async function respond(route, honest) {
+        const answer = await honest();
+        const changed = paths.test(route) ? change(answer.body, { method, url: route, headers }) : answer.body;
+        if (typeof changed === "number") return { status: changed };
+        return changed?.headers ? changed : { ...answer, body: changed };
+      }
+      const isSplit = isEvidence(url) && !paths.test(EVIDENCE);
+      const told = await (isSplit ? retold(url, forward, respond) : respond(url, () => forward(url)));
+      response.writeHead(told.status, told.headers).end(told.body);
     });
     await once(server.listen(0, "127.0.0.1"), "listening");
     test.after(() => server.close().closeAllConnections());
