@@ -13,6 +13,7 @@ import tempfile
 import threading
 import time
 
+from jurat._evidence import _lacking
 from jurat._parts import parts_in
 
 EVIDENCE = "/api/v1/evidence"
@@ -60,7 +61,8 @@ class Log:
         assert done.returncode == code, done
         return json.loads(done.stdout.splitlines()[0])
 
-    def ask(self, path, body=None, media_type="application/json"):
+    def ask(self, path, body=None):
+        media_type = "application/x-ndjson" if b"\n" in (body or b"") else "application/json"
         with contextlib.closing(http.client.HTTPConnection(self.url.removeprefix("http://"))) as connection:
             connection.request("POST" if body else "GET", path, body, {"content-type": media_type})
             answer = connection.getresponse()
@@ -153,4 +155,7 @@ class Log:
         threading.Thread(target=server.serve_forever, args=(0.05,)).start()
         self.add_cleanup(server.server_close)
         self.add_cleanup(server.shutdown)
-        return f"http://127.0.0.1:{server.server_port}"
+        url = f"http://127.0.0.1:{server.server_port}"
+        # An earlier server on this port may have lacked the route.
+        _lacking.pop(url, None)
+        return url

@@ -147,7 +147,7 @@ class Client(unittest.TestCase):
         self.log.ask("/api/v1/attestations?wait=receipt", first)
         self.assert_has(self.online(), receipt_valid=True, withdrawal={"status": "not-withdrawn", "ignored": 1})
 
-        self.log.ask("/api/v1/attestations?wait=receipt", b"\n".join(flood), "application/x-ndjson")
+        self.log.ask("/api/v1/attestations?wait=receipt", b"\n".join(flood))
         self.assert_has(self.online(), receipt_valid=True, withdrawal={"ignored": PAGE_ENTRIES + 1})
         with mock.patch("jurat._lookup.MAX_LISTED_ENTRIES", 10):
             self.assert_has(self.online(), checked=False, failed="withdrawal", outcome="unchecked", doubt="incomplete")

@@ -1,5 +1,6 @@
 """A client never goes to a log that doesn't extend the one that it has seen, or that its receipts prove."""
 
+import functools
 import hashlib
 import json
 import os
@@ -13,7 +14,7 @@ import unittest
 import jurat
 from jurat._memory import compare_with_memory
 from jurat._tiles import is_prefix
-from real_log import Log
+from real_log import EVIDENCE, Log
 
 COUNCIL = json.loads((pathlib.Path(__file__).parents[2] / "receipts" / "changed-council.json").read_bytes())
 STALE = "the log is stale.*accept_loss"
@@ -261,8 +262,16 @@ class Rollbacks(unittest.TestCase):
         anchor = jurat.with_memory(log.anchor, jurat.Memory())
         jurat.attest(b"first", KEY, log.url, anchor)
         route = f"/api/v1/subjects/{hashlib.sha256(b'first').hexdigest()}/proof"
-        old = [log.ask(route)[1]]
+        old = {route: log.ask(route), EVIDENCE: log.ask(f"{EVIDENCE}?subjects={hashlib.sha256(b'first').hexdigest()}")}
         jurat.attest(b"late", KEY, log.url, anchor)
-        lagging = log.proxy(route, lambda body: old.pop() if old else body)
-        self.assertEqual(jurat.attest(b"first", KEY, lagging, anchor, caption="words").status, "stands")
-        self.assertEqual(old, [])
+
+        def lagging(path, content, *, has_route):
+            asked = path.partition("?")[0]
+            if asked == EVIDENCE and not has_route:
+                return 404, b""
+            return old.pop(asked, None) or log.ask(path, content)
+
+        for has_route, left in (True, [route]), (False, []):
+            node = log.relay(functools.partial(lagging, has_route=has_route))
+            self.assertEqual(jurat.attest(b"first", KEY, node, anchor, caption=f"{has_route}").status, "stands")
+            self.assertEqual(list(old), left)
