@@ -46,6 +46,11 @@ export class Anchor {
     this.memory = null;
   }
 
+  /** Whether the reader requires outside witnesses, which cosign only the checkpoint that is served to readers. */
+  get isWitnessed() {
+    return Boolean(this.required?.fewest);
+  }
+
   /** @param {Memory | null} memory @returns {Anchor} */
   remembering(memory) {
     return memory === this.memory ? this : Object.assign(Object.create(Anchor.prototype), this, { memory });

@@ -149,7 +149,7 @@ class Run {
     const writer = new Writer(intent.key, this.nodes);
 
     // Only a public statement names its digest.
-    if (!isPrivate) await writer.nodes.prefill(files.map(({ sha256 }) => sha256));
+    if (!isPrivate) await writer.nodes.prefetch(writer.desk().wantsAbout(files.map(({ sha256 }) => sha256)));
     for (const job of batch) {
       await this.takeTurn();
       try {

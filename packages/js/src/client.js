@@ -2,6 +2,7 @@
 
 import { saidIn } from "./account.js";
 import { readAnchor } from "./anchor.js";
+import { equal } from "./bytes.js";
 import { Desk, gapIn, isVouched } from "./desk.js";
 import { Failure } from "./failure.js";
 import { filesIn } from "./family.js";
@@ -52,18 +53,23 @@ export async function withdraw(receipt, reason, key, node, anchor, options = {})
   const attestation = attestationIn(receipt);
   const { attestor, statement } = attestation;
   if (statement.predicateType === WITHDRAWAL_TYPE) throw new Failure("type", "a withdrawal is final");
+  // The checkpoint and the history then come in one response.
+  nodes.expected = [];
   const verdict = await verify({ sha256: statement.subjects[0].sha256 ?? "" }, receipt, await nodes.open());
   if (verdict.failed) throw new Failure(verdict.failed, verdict.reason);
 
   const own = parseVkey(key.vkey);
   /** @param {Lookup} lookup */
-  const isEntitled = async (lookup) =>
-    own && mayWithdraw((other) => lookup.standing(other), own, attestor, await lookup.standing(attestor));
+  async function isEntitled(lookup) {
+    if (!own || equal(own.key, attestor.key)) return Boolean(own);
+    const [standing, role] = await Promise.all([attestor, own].map((one) => lookup.standing(one)));
+    return mayWithdraw(async () => role, own, attestor, standing);
+  }
   if (!(await nodes.ask(isEntitled))) {
     throw new Failure("attestor", "only the signer, or an admin of the signer's federation, can withdraw a statement");
   }
   const writer = new Writer(key, nodes);
-  const withdrawal = await writer.withdraw(withdrawalSubject(attestation), reason);
+  const [withdrawal] = await writer.withdraw([withdrawalSubject(attestation)], reason);
   const files = verdict.finding ? [] : digestsIn(attestation);
   const { statements, gap } = await writer.desk().standingByColleagues(files, withdrawal.verdict.index);
   warnOfColleagues(statements);
@@ -79,6 +85,7 @@ export async function withdrawAll(file, reason, key, node, anchor, options = {})
   const spared = keep && withdrawalSubject(attestationIn(keep));
   const sha256 = await checkedDigest(file, options);
   const desk = writer.desk();
+  writer.nodes.expected = desk.wantsAbout([sha256]);
   const glimpse = await desk.glimpseOf(sha256);
   const past = glimpse.found;
   if (colleagues && past.ruling && past.standing?.role !== "admin") {
@@ -96,7 +103,11 @@ export async function withdrawAll(file, reason, key, node, anchor, options = {})
   const { taken: all, others, shared, family, ever, undecided, gap } = found;
   const taken = all.filter(({ claim }) => claim.signed.id !== spared);
   const withdrawals = [];
-  for (const { claim } of taken) withdrawals.push(await writer.withdraw(claim.signed.id, reason));
+  // After a failure, the file's own statements lead the next attempt to its other sizes.
+  for (const namesFile of [false, true]) {
+    const ids = taken.filter((one) => filesIn(one).includes(sha256) === namesFile).map(({ claim }) => claim.signed.id);
+    withdrawals.push(...(await writer.withdraw(ids, reason)));
+  }
 
   if (gap) throw unfinished(gap);
   if (!past.statements.some(isMeant)) {

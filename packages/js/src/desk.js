@@ -12,14 +12,16 @@ import { fingerprint, publicKey } from "./identity.js";
 import { inquire } from "./inquiry.js";
 import { NO_SUBJECT, provenStanding } from "./lookup.js";
 import { mayStand, stands } from "./outcome.js";
+import { subjectOf, topics } from "./records.js";
 import { isBrowser, unusable } from "./source.js";
 
 /** @import { Known } from "./account.js" */
 /** @import { Claim } from "./claim.js" */
+/** @import { Want } from "./evidence.js" */
 /** @import { Hidden } from "./gaps.js" */
 /** @import * as api from "./index.js" */
 /** @import { Ruling } from "./inquiry.js" */
-/** @import { Lookup } from "./lookup.js" */
+/** @import { Lookup, Search } from "./lookup.js" */
 /** @import { Nodes } from "./nodes.js" */
 /**
  * @typedef {object} Past What the log has about one file.
@@ -31,6 +33,7 @@ import { isBrowser, unusable } from "./source.js";
  * @property {string} [gap] Why a statement of the author may be missing.
  * @property {number} [withheld] A withheld entry that is a stranger's, by the node's word.
  * @property {number} [entries] The number of entries about the file, if all that matter were read, with their fates.
+ * @property {{ node: string, search: Search }} [absence] The proof that there is no entry about the file.
  * @property {Hidden[]} [hidden] The author's entries that are erased or withheld.
  * @property {boolean} [isPruned] Whether the node has pruned entries about the file, which may be anybody's.
  */
@@ -196,6 +199,19 @@ export class Desk {
     });
   }
 
+  /** Returns what the look-ups of some files begin with. @param {string[]} digests @returns {Want[]} */
+  wantsAbout(digests) {
+    const all = digests.length > 0 ? [...digests, subjectOf(topics.key(publicKey(this.vkey)))] : [];
+    return all.map((subject) => ({ subject }));
+  }
+
+  /** Returns the latest proof of absence, if one node has proven that for each file that was looked up. */
+  absence() {
+    const all = Array.from(this.pasts.values(), ({ absence }) => absence);
+    const last = all[all.length - 1];
+    return all.every((one) => one && one.node === last?.node) ? last : undefined;
+  }
+
   /** Whether any node serves look-ups, or would but for an outage. */
   offersLookups() {
     this.offers ??= this.nodes.ask(offersLookups, (offers) => (offers ? FINAL : OPEN));
@@ -205,7 +221,7 @@ export class Desk {
   /** Returns `null` for an empty log, which can prove nothing. @param {Lookup} lookup @param {string} sha256 */
   async search(lookup, sha256) {
     // Browsers report each refused request as an error, so there the checkpoint comes first.
-    if (isBrowser() && (await isEmpty(lookup))) return null;
+    if (isBrowser() && !lookup.source.prefill?.size && (await isEmpty(lookup))) return null;
     try {
       return await lookup.open(sha256);
     } catch (error) {
@@ -286,7 +302,8 @@ export class Desk {
       const staleness = search ? stalenessOf(lookup, search, claims.length > 0) : undefined;
       if (!search || search.proven.entries === 0) {
         if (staleness) throw unusable(staleness);
-        return { found: { statements: [], entries: 0 } };
+        const absence = search ? { node: lookup.source.url, search } : undefined;
+        return { found: { statements: [], entries: 0, absence } };
       }
 
       const standing = await provenStanding(search, publicKey(vkey));
@@ -353,7 +370,9 @@ export class Desk {
    */
   async standingByColleagues(digests, index) {
     const glimpses = [];
-    for (const sha256 of new Set(digests)) {
+    const distinct = [...new Set(digests)];
+    await this.nodes.prefetch(this.wantsAbout(distinct));
+    for (const sha256 of distinct) {
       if (!(await this.staysWithoutColleagues(sha256, index))) glimpses.push(await this.glimpseOf(sha256));
     }
     const all = glimpses.flatMap(({ found }) => stillVouching(found.statements)).filter((one) => !this.isOwn(one));

@@ -3,6 +3,7 @@
 
 import { equal, hash, hex, utf8 } from "./bytes.js";
 import { parseCheckpoint } from "./checkpoint.js";
+import { receiptPath } from "./evidence.js";
 import { Failure } from "./failure.js";
 import { soloSize } from "./history.js";
 import { textOf } from "./json.js";
@@ -22,7 +23,7 @@ export async function councilSince({ anchor, source }, { checkpoint, note, tiles
   const times = [anchor.ruleFor(checkpoint)(parseNote(note)).noLaterThan];
   try {
     // A node has the first checkpoint of the council in the receipt of its first entry.
-    const answer = await source.json(`api/v1/receipts/${hex(hash([0], await tiles.entry(first)))}`);
+    const answer = await source.json(receiptPath(hex(hash([0], await tiles.entry(first)))));
     const signed = readReceipt(utf8(textOf(answer.receipt))).note;
     const earliest = parseCheckpoint(signed.text);
     const fits = first < earliest.size && earliest.size <= checkpoint.size;

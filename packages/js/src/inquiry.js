@@ -2,30 +2,30 @@
 
 import { accountOf, authorOf, bestByAuthor, lastWord, pivotalAmong, voucherAmong, wordsIn } from "./account.js";
 import { bytesIn, inBatches } from "./batches.js";
-import { toBytes } from "./bytes.js";
+import { hex, toBytes } from "./bytes.js";
 import { checkLogged, withManifest, withPins } from "./claim.js";
 import { Colleagues } from "./colleagues.js";
 import { isOutage, refusalIn, reportOf } from "./failure.js";
 import { fingerprintOf, Pins } from "./identity.js";
-import { fieldsOf, parseJson } from "./json.js";
+import { lookAhead, needsLookAhead } from "./look-ahead.js";
 import { entryAt, Listing, onlyIndexIn, provenStanding } from "./lookup.js";
 import { applyLoose, gapsInLoose } from "./loose.js";
 import { MANIFEST_TYPE } from "./manifest.js";
-import { natureOf } from "./nature.js";
+import { mayBeBadNews, natureOf } from "./nature.js";
 import { decide, decidingAmong, isStale, QUESTIONS, stands } from "./outcome.js";
 import { digestsOfPhoto } from "./photo.js";
-import { prefill } from "./prefill.js";
 import { UNPROVEN } from "./proof.js";
 import { readReceipt } from "./receipt.js";
 import { signerOf } from "./redaction.js";
 import { linksOf, photosAmong, sizesOf, withLooseFindings } from "./sizes.js";
-import { withdrawalSubject } from "./statement.js";
+import { leafHash, withdrawalSubject } from "./statement.js";
 import { Batches } from "./theft.js";
 import { checkHistory, consult } from "./withdrawal.js";
 import { withYanks } from "./yank.js";
 
 /** @import { Known } from "./account.js" */
 /** @import { Claim, Genuine } from "./claim.js" */
+/** @import { Want } from "./evidence.js" */
 /** @import { Scope } from "./identity.js" */
 /** @import * as api from "./index.js" */
 /** @import { Entry, Lookup, Search } from "./lookup.js" */
@@ -85,16 +85,24 @@ function isKeptPrivate({ claims, isPrivate }) {
 /** If no receipt holds, one may belong to a private manifest that the reader left out. @param {Claim[]} claims */
 const hasOnlyFlawed = (claims) => claims.length > 0 && !claims.some(isGenuine);
 
-/** Returns the digests with which an inquiry begins. A private file's is not among them. @param {Evidence} evidence */
-export function subjectsToAsk(evidence) {
-  const { sha256, claims } = evidence;
-  const own = sha256 && !isKeptPrivate(evidence) && !hasOnlyFlawed(claims) ? [sha256] : [];
-  const held = claims.filter(isGenuine);
-  return [
-    ...own,
-    ...held.flatMap(({ verdict }) => verdict.manifest?.sha256 ?? []),
-    ...held.map(({ signed }) => signed.id),
-  ];
+/**
+ * Returns what an inquiry asks first. A private file's digest is not part of it.
+ * @param {Evidence} evidence
+ * @param {Extras} options
+ * @returns {Want[]}
+ */
+export function wantsOf(evidence, { needsOnlyVerdict }) {
+  const { sha256, claims, unread = [] } = evidence;
+  const own = sha256 && !isKeptPrivate(evidence) && !hasOnlyFlawed(claims) ? sha256 : undefined;
+  const ofReceipts = claims.filter(isGenuine).map(({ verdict, signed }) => ({
+    subject: verdict.manifest?.sha256 ?? own,
+    // The node's own receipt may prove an earlier time.
+    receipt: hex(leafHash(signed.attestation)),
+    tree: signed.checkpoint.size,
+    held: needsOnlyVerdict ? signed.index : undefined,
+  }));
+  const others = [...(own ? [own] : []), ...unread].filter((one) => ofReceipts.every(({ subject }) => subject !== one));
+  return [...others.map((subject) => ({ subject })), ...ofReceipts];
 }
 
 /** @param {Known} statement */
@@ -108,6 +116,7 @@ class Inquiry {
   constructor(evidence, options, scope) {
     this.evidence = evidence;
     this.options = options;
+    this.scope = scope;
     this.pins = new Pins(options, scope);
     this.signers = new Set(evidence.claims.filter(isGenuine).map(({ verdict }) => verdict.fingerprint));
     /** The signers of all statements that may count. */
@@ -195,6 +204,7 @@ class Inquiry {
     this.isAsked = true;
     this.isByPack = lookup.isPack;
     this.batches = lookup.knownBatches();
+    await lookup.prefetch(wantsOf(this.evidence, this.options)).catch(reportOf);
 
     const isPrivate = !this.isByPack && isKeptPrivate(this.evidence);
     if (sha256 && !isPrivate && !hasOnlyFlawed(claims)) {
@@ -313,7 +323,7 @@ class Inquiry {
   /** Looks for findings against the files of a folder or a photo. @param {Lookup} lookup @param {Set<string>} parts */
   async readParts(lookup, parts) {
     for await (const batch of inBatches(parts, bytesIn)) {
-      if (this.head) await prefill(lookup, batch, this.head, lookup.isForWriter);
+      if (this.head) await lookup.prefetch(batch.map((subject) => ({ subject }))).catch(reportOf);
       for (const part of batch) {
         this.isSearched = true;
         // A source that fails would do so for each of thousands of files. A pack shows all the bad news that it proves.
@@ -347,7 +357,10 @@ class Inquiry {
         for (const { attestation } of atHand) await this.identify(search, attestation.attestor.key);
       const entries = new Listing(lookup, search);
       const held = this.options.needsOnlyVerdict ? await onlyEntryAmong(this.evidence.claims, search) : null;
-      for await (const entry of held ? entries.of(held) : entries) await this.add(lookup, search, entry, listing);
+      for await (const batch of inBatches(held ? entries.of(held) : entries, ({ envelope }) => envelope.length)) {
+        if (needsLookAhead(lookup, batch)) await lookAhead(lookup, search, batch, this.interest()).catch(reportOf);
+        for (const entry of batch) await this.add(lookup, search, entry, listing);
+      }
       // An answer from before a receipt would hide what was logged in between.
       for (const { checkpoint } of atHand) await checkHistory(search, checkpoint);
 
@@ -377,13 +390,18 @@ class Inquiry {
     }
   }
 
+  interest() {
+    const { options, scope, signers, claims } = this;
+    return { pins: new Pins(options, scope), signers, limit: (options.limit ?? 0) - claims.length };
+  }
+
   /** @param {Lookup} lookup @param {Search} search @param {Entry} entry @param {Genuine | "part"} [listing] */
   async add(lookup, search, entry, listing) {
     const { attestation } = entry;
     if (this.isFar(attestation)) return this.addFar(lookup, search, entry);
 
     const { predicateType, predicate } = attestation.statement;
-    const { plain, finding } = natureOf(predicateType, predicate);
+    const { finding } = natureOf(predicateType, predicate);
     const endorsed = predicateType === MANIFEST_TYPE && !finding && listing !== "part" ? listing : undefined;
     // Attesting a manifest as an ordinary file doesn't endorse its contents, nor does a file vouch for its folder.
     if (listing && !endorsed && !finding) return;
@@ -403,10 +421,10 @@ class Inquiry {
       return;
     }
     this.unfetched.set(id, index);
-    const hasCaption = plain && fieldsOf(parseJson(predicate ?? "{}")).caption;
     // An entry from the reader's receipt is kept, since the log may have erased it.
     const held = entry.receipt ? entry : undefined;
-    if (isFirst && (finding || hasCaption || endorsed)) this.deferred.push({ search, index, key, listing, held });
+    if (isFirst && (endorsed || mayBeBadNews(attestation.statement)))
+      this.deferred.push({ search, index, key, listing, held });
   }
 
   /** @param {Loose} loose */

@@ -2,6 +2,7 @@
 
 import { equal, fromUtf8, hex, toBase64, utf8 } from "./bytes.js";
 import { parseCheckpoint } from "./checkpoint.js";
+import { proofPath, receiptPath } from "./evidence.js";
 import { Failure, reportOf } from "./failure.js";
 import { dateOf, readStanding } from "./identity.js";
 import { fieldsOf, itemsOf, textOf } from "./json.js";
@@ -21,6 +22,7 @@ import { Tiles, WIDTH } from "./tiles.js";
 
 /** @import { Anchor } from "./anchor.js" */
 /** @import { Checkpoint } from "./checkpoint.js" */
+/** @import { Want } from "./evidence.js" */
 /** @import { DatedStanding, Redacted, Text } from "./index.js" */
 /** @import { Floor } from "./memory.js" */
 /** @import { Source } from "./source.js" */
@@ -42,6 +44,8 @@ import { Tiles, WIDTH } from "./tiles.js";
 export const NO_SUBJECT = "0".repeat(64);
 /** A reader does not read a longer list to its end, so it counts as incomplete. */
 export const MAX_LISTED_ENTRIES = 10_000;
+/** For a list of up to this many entries, a node sends all that their verdicts need. */
+export const FOLLOWED_ENTRIES = 16;
 const PAGE_ENTRIES = 1000;
 /** Maximum number of pages without a result in one list. Each covers thousands of entries. */
 const MAX_EMPTY_PAGES = 1000;
@@ -91,9 +95,9 @@ export class Lookup {
     return this.passes !== null;
   }
 
-  /** Whether the reader requires outside witnesses, which cosign only the checkpoint that is served to readers. */
-  get isWitnessed() {
-    return Boolean(this.anchor.required?.fewest);
+  /** Asks for evidence in bulk, if the source has that route. Throws if it can't be reached. @param {Want[]} wants */
+  async prefetch(wants) {
+    await this.source.prefill?.fetch(this.source, this.anchor, wants);
   }
 
   /**
@@ -107,6 +111,7 @@ export class Lookup {
     const deadline = performance.now() + MOMENT_MS;
     while (!first && this.mayWait && head.checkpoint.size < this.anchor.sizeAtLastChange) {
       await atMost(PAUSE_MS);
+      this.source.responses?.forget();
       this.mayWait = performance.now() < deadline;
       head = await this.headFor(sha256);
     }
@@ -134,13 +139,27 @@ export class Lookup {
 
   /** @param {string} sha256 @param {Head} [first] */
   async headFor(sha256, first) {
-    const served = first ?? (this.isWitnessed ? await this.latest() : null);
+    const served =
+      first ?? (await this.prefetchedHead(sha256)) ?? (this.anchor.isWitnessed ? await this.latest() : null);
     const proof = await this.proofAt(sha256, served);
     const head =
       proof === null
         ? headOf(served ?? (await this.latest()))
         : { ...checkProof(sha256, utf8(proof), this.anchor), note: noteIn(proof) };
     return { ...head, proof };
+  }
+
+  /** Asks for the evidence about a digest, and returns its checkpoint if the anchor accepts that. @param {string} sha256 */
+  async prefetchedHead(sha256) {
+    await this.prefetch([{ subject: sha256 }]);
+    const { prefill } = this.source;
+    try {
+      return prefill?.note ? this.verified(prefill.note) : null;
+    } catch (error) {
+      reportOf(error);
+      prefill?.discard();
+      return null;
+    }
   }
 
   /** Returns a node's proof about a digest, unchecked. @param {string} sha256 @param {Head | null} head */
@@ -153,7 +172,7 @@ export class Lookup {
     if (!head) return get();
     const { size } = head.checkpoint;
     // A writer keeps its responses, and asks about each size of a photo again without naming a checkpoint.
-    const latest = this.isForWriter ? await get() : null;
+    const latest = this.isForWriter && !this.source.prefill?.note ? await get() : null;
     const isOfHead = latest?.split("\n\n")[1]?.split("\n")[1] === String(size);
     const proof = isOfHead ? latest : await get(size);
     return proof && `${proof.split("\n\n")[0]}\n\n${head.note}`;
@@ -162,7 +181,11 @@ export class Lookup {
   async latest(path = "checkpoint") {
     const file = await this.source.file(path);
     if (!file) throw unusable("there is no log at this URL");
-    const note = fromUtf8(file) ?? "";
+    return this.verified(fromUtf8(file) ?? "");
+  }
+
+  /** @param {string} note A signed checkpoint. */
+  verified(note) {
     const signed = parseNote(note);
     const checkpoint = parseCheckpoint(signed.text);
     if (checkpoint.size === 0n) throw unusable("the log says that it is empty, which it can't prove");
@@ -187,6 +210,7 @@ export class Lookup {
       const { attestations, redacted, next } = await this.source.json(listPath(sha256, filters));
       this.hasGarbledList ||= !Array.isArray(attestations);
       const indexes = indexesIn([...itemsOf(attestations), ...itemsOf(redacted)]);
+      if (indexes.length > FOLLOWED_ENTRIES) await this.prefetchEntries(indexes.slice(0, PAGE_ENTRIES));
       for (const index of indexes) {
         if (index <= last || index >= checkpoint.size) return;
         last = index;
@@ -198,6 +222,13 @@ export class Lookup {
       hasMore = Boolean(indexes.length > 0 || goesOn) && typeof next === "number";
       filters.after = String(last);
     }
+  }
+
+  /** Gets the entries that didn't fit into a response. A few that are missing are rather withheld. @param {number[]} indexes */
+  async prefetchEntries(indexes) {
+    const { prefill } = this.source;
+    const missing = indexes.map((index) => ({ entry: BigInt(index) })).filter((want) => !prefill?.has(want));
+    if (prefill?.isUseful && missing.length > FOLLOWED_ENTRIES) await this.prefetch(missing).catch(reportOf);
   }
 
   /**
@@ -262,7 +293,7 @@ export class Lookup {
 
   /** Returns a node's receipt for an entry, unchecked. @param {Entry} entry */
   async receipt({ envelope, attestation }) {
-    return receiptIn(await this.source.json(`api/v1/receipts/${hex(leafHash(attestation))}`), envelope);
+    return receiptIn(await this.source.json(receiptPath(hex(leafHash(attestation)))), envelope);
   }
 
   /** Returns a node's word on a key, if it has this route. @param {{ key: Uint8Array }} vkey */
@@ -423,11 +454,8 @@ async function isAbout({ sha256, tiles }, index) {
   return Boolean(attestationAbout(sha256, bytes) || readStandIn(bytes)?.isAbout(sha256));
 }
 
-/** Without a size, the proof is at the latest checkpoint. @param {string} sha256 @param {bigint} [size] */
-export const proofPath = (sha256, size) => `api/v1/subjects/${sha256}/proof${size ? `?size=${size}` : ""}`;
-
 /** @param {string} sha256 @param {Record<string, string>} [filters] */
-export const listPath = (sha256, filters) =>
+const listPath = (sha256, filters) =>
   `api/v1/attestations?${new URLSearchParams({ subject: sha256, limit: String(PAGE_ENTRIES), ...filters })}`;
 
 /** Returns a checkpoint without any proof about a digest. @param {Head} head */

@@ -1,6 +1,6 @@
 // Whether a statement simply vouches for a file, or disputes it.
 
-import { children, parseJson } from "./json.js";
+import { children, fieldsOf, parseJson } from "./json.js";
 import { parseVkey } from "./vkey.js";
 
 export const PLAIN_TYPE = "urn:jurat:attestation:v1";
@@ -23,4 +23,10 @@ export function natureOf(type, predicate) {
     plain: type === PLAIN_TYPE && names.every((name) => name === "caption"),
     finding: names.includes("finding"),
   };
+}
+
+/** Whether a statement is a finding or has a caption, which counts against a colleague's. @param {import("./statement.js").Attestation["statement"]} statement */
+export function mayBeBadNews({ predicateType, predicate }) {
+  const { plain, finding } = natureOf(predicateType, predicate);
+  return finding || Boolean(plain && fieldsOf(parseJson(predicate ?? "{}")).caption);
 }

@@ -4,17 +4,18 @@ import { goesAround } from "#http";
 import { updateAnchor } from "./anchor.js";
 import { bestOf, FINAL } from "./answers.js";
 import { equal, hash } from "./bytes.js";
+import { COUNCIL_PATH, MAX_DIGESTS } from "./evidence.js";
 import { reportOf } from "./failure.js";
-import { Lookup } from "./lookup.js";
+import { Lookup, NO_SUBJECT } from "./lookup.js";
 import { Floor } from "./memory.js";
 import { atMost, event, GRACE_MS, PATIENCE_MS, Poll } from "./poll.js";
-import { MIN_SUBJECTS, prefill } from "./prefill.js";
 import { Responses } from "./responses.js";
 import { failureOf, Refusal, Source, unusable, urlsOf } from "./source.js";
 import { refuseStopped } from "./turns.js";
 
 /** @import { Anchor } from "./anchor.js" */
 /** @import { Grade } from "./answers.js" */
+/** @import { Want } from "./evidence.js" */
 /** @import * as api from "./index.js" */
 /** @import { Signed } from "./memory.js" */
 /** @import { Trust } from "./poll.js" */
@@ -37,9 +38,8 @@ class Contact extends Source {
   /** @param {string} url @param {number} patience @param {Responses} responses */
   constructor(url, patience, responses) {
     const control = new AbortController();
-    super(url, control.signal);
+    super(url, control.signal, responses);
     this.patience = patience;
-    this.responses = responses;
     this.close = () => control.abort();
     this.silence = event();
     this.isBusy = false;
@@ -53,13 +53,17 @@ class Contact extends Source {
 
   /** @param {string} path @param {string} [body] */
   async request(path, body) {
+    const answer = await super.request(path, body);
+    if (DOWN.includes(answer.status)) this.failure = failureOf(answer);
+    return answer;
+  }
+
+  /** @template T @param {() => Promise<T>} request */
+  async watch(request) {
     if (this.failure) throw this.failure;
     const timer = setTimeout(this.silence.raise, this.patience);
     try {
-      const send = () => super.request(path, body);
-      const answer = await this.responses.get(this.url + path, Boolean(body), send);
-      if (DOWN.includes(answer.status)) this.failure = failureOf(answer);
-      return answer;
+      return await super.watch(request);
     } catch (error) {
       this.failure = error;
       throw error;
@@ -104,7 +108,6 @@ export class Nodes {
    */
   constructor(urls, trust, { signal, now, spares = [], comparesAll = false, isWriter = false }) {
     this.comparesAll = comparesAll;
-    this.isWriter = isWriter;
     this.responses = new Responses(isWriter);
     /** Whether the last question has met an outage at its best source, or found none at all. */
     this.isDown = false;
@@ -125,6 +128,8 @@ export class Nodes {
     this.receipts = [];
     /** It is set at the first question, when a reader's receipts are in the memory. @type {Floor | undefined} */
     this.floor = undefined;
+    /** What the first node is asked for together with its checkpoint, if that is known before `open`. @type {Want[] | undefined} */
+    this.expected = undefined;
     /** @type {Promise<void> | undefined} */
     this.chosen = undefined;
   }
@@ -137,7 +142,12 @@ export class Nodes {
   }
 
   async poll() {
-    const poll = new Poll(this.trust, Number(this.now ?? Date.now()));
+    const { expected, responses } = this;
+    const poll = new Poll(
+      this.trust,
+      Number(this.now ?? Date.now()),
+      expected && { url: this.own[0], wants: expected, responses },
+    );
     const stop = () => poll.control.abort();
     const known = () => new Floor(this.trust.anchor(), this.receipts).size;
     const choose = () => poll.choose(this.own, this.spares, this.comparesAll, known);
@@ -152,9 +162,13 @@ export class Nodes {
   async greet() {
     const only = new Contact(this.own[0], PATIENCE_MS, this.responses);
     this.contacts = [only];
-    if (!this.trust.anchor().network) return;
+    const anchor = this.trust.anchor();
+    if (!anchor.network) return;
     try {
-      const history = await this.unlessStopped(only.close, () => only.file("api/v1/council"));
+      const history = await this.unlessStopped(only.close, async () => {
+        if (this.expected) await only.prefill?.fetch(only, anchor, this.expected);
+        return only.file(COUNCIL_PATH);
+      });
       if (history) this.trust.extend(history);
     } catch (error) {
       // The known history still holds, and a verdict that needs a newer one says so.
@@ -181,11 +195,16 @@ export class Nodes {
     return best.result;
   }
 
-  /** Saves the next questions their requests about these digests. They report any failure themselves. @param {string[]} digests */
-  async prefill(digests) {
-    const distinct = [...new Set(digests)];
-    if (distinct.length < MIN_SUBJECTS) return;
-    await this.ask((lookup) => prefill(lookup, distinct, null, this.isWriter)).catch(reportOf);
+  /** Saves the next questions their requests. They report any failure themselves. @param {Want[]} wants */
+  async prefetch(wants) {
+    if (wants.length === 0) return;
+    /** @param {Lookup} lookup */
+    async function question(lookup) {
+      // A node that lags is waited for first, since that wait outdates all evidence.
+      if (wants.length > MAX_DIGESTS) await lookup.open(NO_SUBJECT);
+      await lookup.prefetch(wants);
+    }
+    await this.ask(question).catch(reportOf);
   }
 
   /** @template T @param {(lookup: Lookup) => Promise<T>} question @param {(result: T) => Grade} gradeOf */

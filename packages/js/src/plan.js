@@ -15,6 +15,7 @@ import {
   refuseWithdrawnManifests,
   unreached,
 } from "./correction.js";
+import { Debut } from "./debut.js";
 import { Failure, refusalIn } from "./failure.js";
 import { isRenamed, nameHashIn } from "./file-name.js";
 import { MANIFEST_TYPE } from "./manifest.js";
@@ -105,6 +106,7 @@ async function publicPlan(candidate, intent, writer, desk) {
 
   const [subject] = subjects;
   const vouches = !("finding" in predicate) && type !== MANIFEST_TYPE && type !== WITHDRAWAL_TYPE;
+  if (vouches) writer.nodes.expected = desk.wantsAbout(subjects.map(({ digest }) => digest.sha256));
   const [past] = vouches ? await lookUp([subject]) : [{ statements: [] }];
 
   let notices = [...beside.notices];
@@ -182,7 +184,13 @@ export async function carryOut(plans, { type }, writer) {
   const { nodes } = writer;
   /** @param {Plan} plan */
   const submissionOf = ({ submission }) => submission;
-  await submit(plans.map(submissionOf), nodes);
+  const absence = plans.length === 1 ? plans[0].desk?.absence() : undefined;
+  const debut = absence && new Debut(absence, idOf(plans[0]));
+  await submit(plans.map(submissionOf), nodes, debut?.ask);
+  if (debut?.stands(plans[0].submission)) {
+    plans[0].status = "stands";
+    return;
+  }
 
   // A liar would get a statement that binds no name, and could log the refused one after the other is withdrawn.
   if (nodes.trust.anchor().history?.beganWithoutFreeText) {
@@ -192,14 +200,19 @@ export async function carryOut(plans, { type }, writer) {
   }
 
   const logged = plans.filter(({ desk, submission }) => desk && submission.confirmation);
-  const ids = logged.map(({ submission }) => withdrawalSubject(parseAttestation(utf8(submission.envelope))));
-  await nodes.prefill([...logged.map(({ sha256 }) => sha256), ...ids]);
-  for (const [at, plan] of logged.entries()) {
+  // The node adds the proof about the withdrawals of an entry that is held.
+  await nodes.prefetch(
+    logged.map(({ sha256, submission }) => ({ subject: sha256, held: confirmationOf(submission).index })),
+  );
+  for (const plan of logged) {
     const { desk, sha256, submission } = plan;
-    if (desk) plan.status = await statusOf(desk, sha256, ids[at], confirmationOf(submission));
+    if (desk) plan.status = await statusOf(desk, sha256, idOf(plan), confirmationOf(submission));
     if (plan.status === "unknown" && nodes.isDown) break;
   }
 }
+
+/** @param {Plan} plan */
+const idOf = ({ submission }) => withdrawalSubject(parseAttestation(utf8(submission.envelope)));
 
 /** @param {Submission} submission */
 const hasFreeText = ({ confirmation, failure }) => !confirmation && refusalIn(failure)?.title === NO_FREE_TEXT;

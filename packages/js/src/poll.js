@@ -1,14 +1,19 @@
 // The choice among the nodes of a log. All are asked for their checkpoints, which tells them nothing about the question.
+// Only the first may be asked for the evidence at once, since it is usually the one that is chosen.
 // The largest one that the anchor accepts is the target. Dates don't choose it, since an old one can be cosigned again.
 
-import { fromUtf8 } from "./bytes.js";
+import { fromUtf8, utf8 } from "./bytes.js";
 import { parseCheckpoint } from "./checkpoint.js";
+import { COUNCIL_PATH } from "./evidence.js";
 import { Failure } from "./failure.js";
 import { parseNote } from "./note.js";
 import { isStale } from "./outcome.js";
 import { Source } from "./source.js";
 
 /** @import { Anchor } from "./anchor.js" */
+/** @import { Want } from "./evidence.js" */
+/** @import { Responses } from "./responses.js" */
+/** @typedef {{ url: string, wants: Want[], responses: Responses }} Opening A request for evidence, and where that is kept. */
 /** @typedef {{ size: bigint, isFresh: boolean }} Head A checkpoint that the anchor accepts. */
 /**
  * @typedef {object} Trust The reader's anchor, which grows with the histories that nodes offer.
@@ -61,9 +66,10 @@ function headOf(bytes, anchor, now) {
 }
 
 export class Poll {
-  /** @param {Trust} trust @param {number} now */
-  constructor(trust, now) {
+  /** @param {Trust} trust @param {number} now @param {Opening} [opening] */
+  constructor(trust, now, opening) {
     this.trust = trust;
+    this.opening = opening;
     this.now = now;
     this.control = new AbortController();
     /** The checkpoint of each node that has answered, or `null` if it has failed. @type {Map<string, Uint8Array | null>} */
@@ -140,12 +146,18 @@ export class Poll {
 
   /** @param {string} url */
   async request(url) {
-    const source = new Source(url, this.control.signal);
     const { trust } = this;
+    const opening = url === this.opening?.url ? this.opening : undefined;
+    // A node that is asked again was behind, and so is its evidence.
+    const isRepeated = this.notes.has(url);
+    if (isRepeated) opening?.responses.forget();
+    const source = new Source(url, this.control.signal, isRepeated ? undefined : opening?.responses);
     try {
+      if (opening) await source.prefill?.fetch(source, trust.anchor(), opening.wants);
+      const shown = source.prefill?.note;
       const [history, certified] = await Promise.all([
-        trust.anchor().network && source.file("api/v1/council").catch(() => null),
-        source.file("checkpoint?certified"),
+        trust.anchor().network && source.file(COUNCIL_PATH).catch(() => null),
+        shown ? utf8(shown) : source.file("checkpoint?certified"),
       ]);
       if (history) trust.extend(history);
       // Only the other checkpoint has the cosignatures of outside witnesses, and a published copy may have no other.

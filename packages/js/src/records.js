@@ -1,6 +1,7 @@
 // A node's proofs about keys: the last record of standing about each, or that there is none.
 
 import { concat, equal, fromBase64, hash, hex, parseHexHash, prefixed, toBase64, toOctets, utf8 } from "./bytes.js";
+import { proofPath } from "./evidence.js";
 import { reportOf } from "./failure.js";
 import { fieldsOf, itemsOf, textOf } from "./json.js";
 import { Reader } from "./reader.js";
@@ -159,7 +160,7 @@ export class Records {
   /** @param {string} subject @param {Uint8Array} topic @returns {Promise<Last | null>} */
   async ask(subject, topic) {
     const { checkpoint } = this;
-    const answer = await this.source.json(`api/v1/subjects/${subject}/proof?size=${checkpoint.size}`);
+    const answer = await this.source.json(proofPath(subject, checkpoint.size));
     const proof = readProof(utf8(textOf(answer.proof)), false);
     if (proof.sha256 !== subject) return null;
     checkPath({ ...proof, checkpoint });

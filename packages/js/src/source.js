@@ -38,8 +38,12 @@ export function urlsOf(nodes) {
 }
 
 export class Source {
-  /** @param {string | URL} url @param {AbortSignal} [signal] */
-  constructor(url, signal) {
+  /**
+   * @param {string | URL} url
+   * @param {AbortSignal} [signal]
+   * @param {import("./responses.js").Responses} [responses] Without them, all requests are single ones.
+   */
+  constructor(url, signal, responses) {
     // A URL that was copied from a node's page has a fragment, which would swallow the paths.
     const base = String(url)
       .trim()
@@ -50,8 +54,12 @@ export class Source {
     this.outages = 0;
     /** The number of submissions that may have been logged although no response says so. */
     this.lostWrites = 0;
-    /** @type {import("./responses.js").Responses | null} */
-    this.responses = null;
+    this.responses = responses;
+  }
+
+  /** The evidence that this source has sent in bulk. */
+  get prefill() {
+    return this.responses?.prefillOf(this.url);
   }
 
   /** Returns a file, or `null` if there is none. @param {string} path @param {number[]} missing The statuses that say so. */
@@ -67,24 +75,49 @@ export class Source {
 
   /** @param {string} path @param {string} [body] @returns {Promise<Answer>} */
   async request(path, body) {
-    const answer = await this.requestPatiently(path, body).catch((error) => {
+    const send = () => this.requestPatiently(path, body);
+    const prefilled = body ? undefined : this.prefill?.answer(path);
+    const answer =
+      prefilled ?? (await this.watch(() => this.responses?.get(this.url + path, Boolean(body), send) ?? send()));
+    if (OUTAGES.includes(answer.status)) this.outages += 1;
+    return answer;
+  }
+
+  /**
+   * Sends a request that others can replace. A busy node is not waited for, and only an unreachable one is a failure.
+   * @param {string} path
+   * @returns {Promise<Answer | null>}
+   */
+  attempt(path) {
+    /** @param {unknown} error */
+    const ignore = (error) =>
+      error instanceof Unreadable && !(error instanceof Unreachable) ? null : Promise.reject(error);
+    return this.watch(() => this.requestInTime(path).catch(ignore));
+  }
+
+  /** Runs a request, and notes if it gets no response. @template T @param {() => Promise<T>} request */
+  watch(request) {
+    return request().catch((error) => {
       this.outages += 1;
       throw error;
     });
-    if (OUTAGES.includes(answer.status)) this.outages += 1;
-    return answer;
   }
 
   /** Any request can be repeated, because a log has each entry only once. @param {string} path @param {string} [body] */
   async requestPatiently(path, body) {
     for (let attempt = 1; ; attempt += 1) {
-      const answer = await this.within(TIMEOUT_MS, (signal) => {
-        const ask = () => this.requestOnce(path, body, signal);
-        // A server may close an idle connection just as it is used again.
-        return ask().catch((error) => (isBroken(error) ? ask() : Promise.reject(error)));
-      });
+      const answer = await this.requestInTime(path, body);
       if (!BUSY.includes(answer.status) || !(await this.waitsOut(answer.retryAfter, attempt))) return answer;
     }
+  }
+
+  /** @param {string} path @param {string} [body] */
+  requestInTime(path, body) {
+    return this.within(TIMEOUT_MS, (signal) => {
+      const ask = () => this.requestOnce(path, body, signal);
+      // A server may close an idle connection just as it is used again.
+      return ask().catch((error) => (isBroken(error) ? ask() : Promise.reject(error)));
+    });
   }
 
   /** @param {string} path @param {string | undefined} body @param {AbortSignal} signal */

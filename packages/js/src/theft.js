@@ -6,6 +6,7 @@
 import { dateOf } from "./anchor.js";
 import { equal, hex, utf8 } from "./bytes.js";
 import { parseCheckpoint } from "./checkpoint.js";
+import { receiptPath } from "./evidence.js";
 import { refusalIn, reportOf } from "./failure.js";
 import { mayBeStolen } from "./identity.js";
 import { textOf } from "./json.js";
@@ -238,7 +239,7 @@ export class Batches {
     this.receipts.set(index, null);
     const leaf = await tiles.subtree(BigInt(index), BigInt(index + 1));
     const answer = await source
-      .json(`api/v1/receipts/${hex(leaf)}`)
+      .json(receiptPath(hex(leaf)))
       .catch((error) => (refusalIn(error)?.status === 404 ? null : Promise.reject(error)));
     if (!answer) return null;
 

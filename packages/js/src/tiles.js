@@ -1,6 +1,7 @@
 // A log's tree, read from its tiles (C2SP tlog-tiles) and checked against a checkpoint.
 
 import { equal, hash, parseHexHash } from "./bytes.js";
+import { entryPath, readEntryPart } from "./evidence.js";
 import { reportOf } from "./failure.js";
 import { itemsOf } from "./json.js";
 import { Reader } from "./reader.js";
@@ -34,6 +35,8 @@ export class Tiles {
     /** The hashes of whole subtrees by their ranges. Neighbouring entries and sizes share most of them. @type {Map<string, Uint8Array>} */
     this.whole = new Map();
     this.roots = new Map([[size, root]]);
+    /** The last entry that was taken from the evidence. @type {{ index: bigint, entry: Uint8Array, hashes: Uint8Array[] } | null} */
+    this.prefilled = null;
   }
 
   /** Returns the root that the tree had at an earlier size, above 0. @param {bigint} size */
@@ -62,9 +65,27 @@ export class Tiles {
 
   /** Returns the inclusion proof of an entry. @param {bigint} index @param {Uint8Array} entry */
   async prove(index, entry) {
+    const known = this.fromEvidence(index);
+    if (known && equal(known.entry, entry)) return known.hashes;
     const hashes = await this.siblingsOf(index);
-    if (!isIncluded({ leaf: hash([0], entry), index, size: this.size, root: this.root, hashes })) throw mismatch();
+    if (!this.includes(index, entry, hashes)) throw mismatch();
     return hashes;
+  }
+
+  /** @param {bigint} index @param {Uint8Array} entry @param {Uint8Array[]} hashes */
+  includes(index, entry, hashes) {
+    return isIncluded({ leaf: hash([0], entry), index, size: this.size, root: this.root, hashes });
+  }
+
+  /** Returns an entry that the node has sent with a proof, if that holds. @param {bigint} index */
+  fromEvidence(index) {
+    if (this.prefilled?.index === index) return this.prefilled;
+    const part = this.source.prefill?.parts.get(entryPath(index, this.size));
+    if (!part) return null;
+    const { entry, hashes } = readEntryPart(part);
+    if (entry.length === 0 || !this.includes(index, entry, hashes)) return null;
+    this.prefilled = { index, entry, hashes };
+    return this.prefilled;
   }
 
   /** Returns the hashes beside the path from a leaf to the root, unchecked. @param {bigint} index */
@@ -83,6 +104,8 @@ export class Tiles {
 
   /** Returns an entry, unchecked. @param {bigint} index */
   async entry(index) {
+    const known = this.fromEvidence(index);
+    if (known) return known.entry;
     const number = index / WIDTH;
     if (this.bundle?.number !== number) {
       const reader = new Reader(await this.fetch("entries", number, this.size), "registry");

@@ -3,12 +3,11 @@
 import { readAnchor } from "./anchor.js";
 import { bytesIn, inBatches, MAX_FAILED_ITEMS, refuseSingle } from "./batches.js";
 import { Pins } from "./identity.js";
-import { subjectsToAsk } from "./inquiry.js";
 import { Nodes, trustIn } from "./nodes.js";
 import { refuseUnknown } from "./options.js";
 import { NotTrusted, questionAbout, vouchingStatement } from "./trusted.js";
 import { takingTurns } from "./turns.js";
-import { askAbout } from "./verify.js";
+import { askAbout, wantsOfVerdict } from "./verify.js";
 
 /** @import * as api from "./index.js" */
 /** @import { Evidence } from "./inquiry.js" */
@@ -71,7 +70,7 @@ export async function trustedMany(files, anchor, { each, ...options } = {}) {
 
   for await (const batch of inBatches(checked(), ({ file, one }) => bytesIn(file) + bytesOf(one))) {
     const asked = /** @type {Nodes | null} */ (nodes);
-    await asked?.prefill(batch.flatMap(({ one }) => (one ? subjectsToAsk(one.evidence) : [])));
+    await asked?.prefetch(batch.flatMap(({ one }) => (one ? wantsOfVerdict(one.evidence) : [])));
     for (const { file, one, error: unread } of batch) {
       await takeTurn();
       const { statement, error } = one ? await judged(one, asked) : { statement: undefined, error: unread };

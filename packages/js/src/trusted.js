@@ -6,9 +6,9 @@ import { fieldsOf, textOf } from "./json.js";
 import { quoted, refuseUnknown } from "./options.js";
 import { checkAll, checkedDigest, rule } from "./verify.js";
 
-/** @import { Anchor } from "./anchor.js" */
 /** @import * as api from "./index.js" */
-/** @import { Evidence, Ruling } from "./inquiry.js" */
+/** @import { Ruling } from "./inquiry.js" */
+/** @import { Question } from "./verify.js" */
 
 /** @implements {api.NotTrusted} */
 export class NotTrusted extends Error {
@@ -28,7 +28,7 @@ export class NotTrusted extends Error {
 export async function trusted(file, evidence, anchor, options = {}) {
   refuseUnknown("trusted", options);
   const question = await questionAbout(file, evidence, options);
-  return vouchingStatement(await rule(anchor, question.options, question.gather));
+  return vouchingStatement(await rule(anchor, question.options, question));
 }
 
 /** @param {Ruling} ruling */
@@ -69,14 +69,14 @@ function listOf(evidence, { manifest }) {
  * @param {api.Content | api.Folder} file
  * @param {api.Text | Iterable<api.Evidence>} given
  * @param {api.VerifyOptions} options
- * @returns {Promise<{ options: api.VerifyOptions, gather: (anchor: Anchor) => Promise<Evidence> }>}
+ * @returns {Promise<Question & { options: api.VerifyOptions }>}
  */
 export async function questionAbout(file, given, options) {
   const evidence = listOf(given, options);
   if (typeof file === "string" || !("folder" in file)) {
     const sha256 = await checkedDigest(file, options);
     const named = { ...options, name: nameOf(file, options) };
-    return { options: named, gather: (anchor) => checkAll(sha256, evidence, anchor, named) };
+    return { options: named, gather: (anchor) => checkAll(sha256, evidence, anchor, named), isRepeatable: true };
   }
   const { receipt, manifest } = evidence[0] ?? {};
   if (evidence.length !== 1 || manifest === undefined)
@@ -84,6 +84,7 @@ export async function questionAbout(file, given, options) {
   return {
     options,
     gather: async (anchor) => ({ claims: [await checkFolder(file.folder, { receipt, manifest }, anchor, options)] }),
+    isRepeatable: false,
   };
 }
 

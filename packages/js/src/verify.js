@@ -6,7 +6,7 @@ import { parseHexHash } from "./bytes.js";
 import { checkFile, checkFolder, demanded, nameOf, refused } from "./claim.js";
 import { digest } from "./digest.js";
 import { Failure } from "./failure.js";
-import { inquire, judgementOf } from "./inquiry.js";
+import { inquire, judgementOf, wantsOf } from "./inquiry.js";
 import { Nodes, trustIn } from "./nodes.js";
 import { refuseUnknown } from "./options.js";
 import { isStaleAbsence, UNPROVEN } from "./proof.js";
@@ -15,15 +15,23 @@ import { isStaleAbsence, UNPROVEN } from "./proof.js";
 /** @import { Claim } from "./claim.js" */
 /** @import * as api from "./index.js" */
 /** @import { Evidence } from "./inquiry.js" */
+/**
+ * @typedef {object} Question
+ * @property {(anchor: Anchor) => Promise<Evidence>} gather Checks the receipts.
+ * @property {boolean} isRepeatable Whether `gather` can run twice. For a folder, it reads the files.
+ */
 
 const DEFAULT_LIMIT = 100;
+const FOR_VERDICT = { needsOnlyVerdict: true };
 
 /** @type {typeof api.verify} */
 export async function verify(file, receipt, anchor, options = {}) {
   refuseUnknown("verify", options);
   const { manifest } = options;
   const named = { ...options, name: nameOf(file, options) };
-  return verifyOne(anchor, named, (trusted) => checkFile(file, { receipt, manifest }, trusted, named));
+  const isRepeatable = options.node !== undefined;
+  const content = isRepeatable ? { sha256: await digest(file, options) } : file;
+  return verifyOne(anchor, named, (trusted) => checkFile(content, { receipt, manifest }, trusted, named), isRepeatable);
 }
 
 /** @type {typeof api.verifyFolder} */
@@ -37,11 +45,13 @@ export async function verifyFolder(entries, manifest, receipt, anchor, options =
  * @param {api.VerifyOptions} options
  * @param {(anchor: Anchor) => Promise<Claim>} check
  */
-async function verifyOne(anchor, options, check) {
-  const ruling = await rule(anchor, options, async (trusted) => {
+async function verifyOne(anchor, options, check, isRepeatable = false) {
+  /** @param {Anchor} trusted */
+  async function gather(trusted) {
     const claim = await check(trusted);
     return { claims: [claim], sha256: claim.sha256 };
-  });
+  }
+  const ruling = await rule(anchor, options, { gather, isRepeatable });
   return { ...demanded(ruling.atHand[0]), ...judgementOf(ruling) };
 }
 
@@ -105,8 +115,10 @@ export async function checkedDigest(file, options) {
  * @param {api.Text | api.Anchor} anchor
  * @param {api.VerifyOptions & { limit?: number }} options
  */
-const ruleOnFile = (sha256, evidence, anchor, options) =>
-  rule(anchor, options, (trusted) => checkAll(sha256, evidence, trusted, options));
+function ruleOnFile(sha256, evidence, anchor, options) {
+  const all = [...evidence];
+  return rule(anchor, options, { gather: (trusted) => checkAll(sha256, all, trusted, options), isRepeatable: true });
+}
 
 /** @param {string} sha256 @param {Iterable<api.Evidence>} evidence @param {Anchor} anchor @param {api.Demands} options */
 export async function checkAll(sha256, evidence, anchor, options) {
@@ -118,25 +130,35 @@ export async function checkAll(sha256, evidence, anchor, options) {
 /**
  * @param {api.Text | api.Anchor} anchor
  * @param {api.VerifyOptions} options
- * @param {(anchor: Anchor) => Promise<Evidence>} gather
+ * @param {Question} question
  */
-export async function rule(anchor, options, gather) {
+export async function rule(anchor, options, { gather, isRepeatable }) {
   const { node, signal, now } = options;
   try {
     const known = readAnchor(anchor, options);
-    const nodes = node === undefined ? null : new Nodes(node, trustIn(known), { signal, now });
-    return await askAbout(await gather((await nodes?.open()) ?? known), nodes, options);
+    if (node === undefined) return await askAbout(await gather(known), null, options);
+
+    // Only checked receipts tell what may be asked. The node's history may refute them, so they aren't remembered yet.
+    const nodes = new Nodes(node, trustIn(known), { signal, now });
+    const before = known.remembering(null);
+    const early = isRepeatable ? await gather(before) : null;
+    nodes.expected = early ? wantsOfVerdict(early) : [];
+    const current = await nodes.open();
+    return await askAbout(early && current === before ? early : await gather(current), nodes, options);
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
     return inquire({ claims: [{ receipt: "", verdict: refused(error) }] }, null, options);
   }
 }
 
+/** Returns what `askAbout` asks first. @param {Evidence} evidence */
+export const wantsOfVerdict = (evidence) => wantsOf(evidence, FOR_VERDICT);
+
 /** @param {Evidence} evidence @param {Nodes | null} nodes @param {api.Demands} options */
 export function askAbout(evidence, nodes, options) {
   if (!nodes) return inquire(evidence, null, options);
   return nodes.ask(
-    (lookup) => inquire(evidence, lookup, { ...options, needsOnlyVerdict: true }),
+    (lookup) => inquire(evidence, lookup, { ...options, ...FOR_VERDICT }),
     (ruling) => gradeOf({ ruling }, Number(options.now ?? Date.now())),
   );
 }

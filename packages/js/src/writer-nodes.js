@@ -1,4 +1,4 @@
-// A writer's nodes. None learns a digest or gets a statement before it has shown the right log.
+// A writer's nodes. None gets a statement before it has shown the right log, and only the first may learn a digest earlier.
 
 import { fromUtf8, parseDecimal } from "./bytes.js";
 import { Failure } from "./failure.js";

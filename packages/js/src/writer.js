@@ -75,11 +75,13 @@ export class Writer {
     return new Desk(this.key.vkey, this.nodes);
   }
 
-  /** @param {string} sha256 the statement's withdrawal subject @param {string} reason */
-  async withdraw(sha256, reason) {
-    const submission = this.sign([{ digest: { sha256 } }], WITHDRAWAL_TYPE, { reason });
-    await submit([submission], this.nodes);
-    return this.resultOf(submission, sha256);
+  /** Withdraws statements in one request. Throws unless all withdrawals are logged. @param {string[]} ids Their withdrawal subjects. @param {string} reason */
+  async withdraw(ids, reason) {
+    const submissions = ids.map((sha256) => this.sign([{ digest: { sha256 } }], WITHDRAWAL_TYPE, { reason }));
+    await submit(submissions, this.nodes);
+    const results = [];
+    for (const [at, id] of ids.entries()) results.push(await this.resultOf(submissions[at], id));
+    return results;
   }
 }
 

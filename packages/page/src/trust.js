@@ -8,6 +8,7 @@ import { Failure, Unreadable } from "../../js/src/failure.js";
 import { inquire } from "../../js/src/inquiry.js";
 import { Lookup } from "../../js/src/lookup.js";
 import { readReceipt } from "../../js/src/receipt.js";
+import { Responses } from "../../js/src/responses.js";
 import { decodeText } from "../../js/src/saved.js";
 import { Source } from "../../js/src/source.js";
 import { messageOf } from "./dom.js";
@@ -114,7 +115,7 @@ export async function refreshHistory(source) {
 
 /** Asks the node that serves this page about a file. @param {Evidence} evidence @param {Options} options */
 export async function inquireAtNode(evidence, options) {
-  const lookup = new Lookup(new Source(".", options.signal), anchor(), council.provenSize);
+  const lookup = new Lookup(new Source(".", options.signal, new Responses(false)), anchor(), council.provenSize);
   const ruling = await inquire(evidence, lookup, options);
   noteProofsIn(ruling);
   return ruling;
