@@ -3,12 +3,13 @@
 import copy
 import functools
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from ._account import DatedBy
 from ._checkpoint import RECENT_CHECKPOINTS, Checkpoint
 from ._content import Content, read
+from ._frozen import replace
 from ._history import MAX_HISTORY_BYTES, History, read_history
 from ._note import Note, signers
 from ._policy import Policy, read_policy

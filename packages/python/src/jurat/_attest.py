@@ -1,13 +1,13 @@
 """Attesting one file or event."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
 from types import EllipsisType
 
 from ._anchor import Anchor, read_anchor
 from ._candidate import Item, candidate_of
 from ._claim import Checker
 from ._content import Content
+from ._frozen import replace
 from ._identity import Pins
 from ._intent import Intent, predicate_of
 from ._key import Key

@@ -2,7 +2,7 @@
 
 import contextlib
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from typing import Literal
 
 from ._anchor import Anchor, Endorsement, requiring, rule_for, sole_operator
@@ -10,6 +10,7 @@ from ._checkpoint import Checkpoint, parse_checkpoint
 from ._content import Path, digest
 from ._ed25519 import holds
 from ._file_name import binds
+from ._frozen import replace
 from ._identity import Pins, fingerprint_of
 from ._json import value_or_text
 from ._lookup import Entry, Search

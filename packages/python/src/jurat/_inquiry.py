@@ -4,13 +4,14 @@ import datetime
 import functools
 import itertools
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Literal, NamedTuple
 
 from ._batches import in_batches
 from ._claim import Checker, Claim, Genuine
 from ._colleagues import Colleagues
 from ._evidence import LIMITS, Need, subjects
+from ._frozen import replace
 from ._identity import Pins, fingerprint_of
 from ._json import fields_of, value_or_text
 from ._known import Known

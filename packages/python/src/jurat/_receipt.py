@@ -1,5 +1,6 @@
 """Receipts (C2SP tlog-proof): an attestation, its place in the log, and a checkpoint that covers it."""
 
+import functools
 from dataclasses import dataclass
 
 from ._checkpoint import Checkpoint
@@ -9,6 +10,8 @@ from ._text import Unreadable, from_base64, from_utf8, parse_decimal, parse_hash
 
 MAX_RECEIPT_BYTES = 1024 * 1024
 MAX_HASHES = 63
+# Number of receipts that stay parsed. A call reads its receipt several times, and often gets it from the node again.
+RECENT_RECEIPTS = 4
 HEADER = "c2sp.org/tlog-proof@v1"
 
 
@@ -50,6 +53,7 @@ def read_receipt(data: bytes) -> Receipt:
     return parse_saved(data[: MAX_RECEIPT_BYTES + 1], _parse_receipt)
 
 
+@functools.lru_cache(maxsize=RECENT_RECEIPTS)
 def _parse_receipt(data: bytes) -> Receipt:
     text = from_utf8(data) if len(data) <= MAX_RECEIPT_BYTES else None
     if text is None or not text.startswith(f"{HEADER}\n"):

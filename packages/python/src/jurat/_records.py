@@ -1,10 +1,11 @@
 """A node's proofs about keys: the last record of standing about each, or that there is none."""
 
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import TypeVar
 
 from ._checkpoint import Checkpoint
+from ._frozen import replace
 from ._identity import Standing, Voucher
 from ._json import fields_of, items_of, text_of
 from ._parts import proof_path

@@ -15,6 +15,8 @@ from ._text import Failure, sha256
 WIDTH = 256
 # Number of entries whose proofs stay verified. A verdict reads each several times.
 RECENT_ENTRIES = 4
+# Number of subtrees whose roots are kept. A log's right edge changes little from one call to the next.
+RECENT_SUBTREES = 256
 CUT_SHORT = "the data is cut short"
 MISMATCH = "the log's tiles don't match its checkpoint"
 
@@ -36,6 +38,7 @@ def _entries_in(bundle: bytes, count: int) -> list[bytes]:
     return entries
 
 
+@functools.lru_cache(maxsize=RECENT_SUBTREES)
 def _root_of(hashes: bytes) -> bytes:
     """The root above a row of hashes, whose number is a power of two."""
     while len(hashes) > 32:

@@ -1,6 +1,7 @@
 """The times that cosignatures prove."""
 
 import datetime
+import functools
 
 from ._account import DatedBy, WitnessDate
 from ._checkpoint import Checkpoint
@@ -13,11 +14,14 @@ LAST_DATE = 253402207200
 MAX_SECONDS = 2**64 // 1000
 # Time by which a batch may be dated ahead of the clock of an honest member that votes for it.
 MAX_BATCH_LEAD_MILLIS = 30_000
+# Number of times that stay formatted. A checkpoint's cosignatures mostly have the same second.
+RECENT_TIMES = 16
 STALE_AFTER = datetime.timedelta(hours=1)
 # This allows for a reader whose clock is set to another time zone.
 MAX_AHEAD = datetime.timedelta(days=1)
 
 
+@functools.lru_cache(maxsize=RECENT_TIMES)
 def format_seconds(seconds: int) -> str:
     if seconds > LAST_DATE:
         return f"{seconds} s"

@@ -1,8 +1,9 @@
 """The verdict on a file, with the fields of `jurat verify --json`."""
 
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 
 from ._account import Account, DatedBy
+from ._frozen import replace
 from ._identity import Standing, may_be_stolen
 from ._json import Predicate
 from ._manifest import Manifest

@@ -2,11 +2,12 @@
 
 import contextlib
 from collections.abc import Callable
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 
 from ._checkpoint import Checkpoint
 from ._claim import Checker, Claim, Genuine, Reason, failed
 from ._ed25519 import holds
+from ._frozen import replace
 from ._identity import Pins, Standing, is_suspect
 from ._json import fields_of, value_or_text
 from ._lookup import Entry, Keys, Listing, Lookup, Search, Snapshot
