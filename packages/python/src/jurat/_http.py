@@ -37,9 +37,12 @@ def send(address: str, body: bytes | None, timeout: float) -> urllib3.BaseHTTPRe
         url = url._replace(auth=None)
 
     for _ in range(MAX_REDIRECTS + 1):
-        response = _pools(proxy_for(url)).urlopen(
+        proxy = proxy_for(url)
+        # A manager would parse the URL twice more, and only a proxy needs it whole.
+        pool = _pools(proxy) if proxy else _direct_pool(url.scheme, url.host, url.port)
+        response = pool.urlopen(
             "POST" if body else "GET",
-            url.url,
+            url.url if proxy else url.request_uri,
             body=body,
             headers=headers,
             timeout=timeout,
@@ -78,9 +81,15 @@ def _pools(proxy: Url | None) -> urllib3.PoolManager:
     return SOCKSProxyManager(address._replace(scheme="socks5h").url, user, password, maxsize=MAX_IDLE_CONNECTIONS)
 
 
+@functools.lru_cache(maxsize=10)
+def _direct_pool(scheme: str | None, host: str | None, port: int | None) -> urllib3.HTTPConnectionPool:
+    return _pools(None).connection_from_host(host, port, scheme)
+
+
 if hasattr(os, "register_at_fork"):
     # Two processes that share a connection would read each other's responses.
     os.register_at_fork(after_in_child=_pools.cache_clear)
+    os.register_at_fork(after_in_child=_direct_pool.cache_clear)
 
 
 def _basic(login: str) -> str:

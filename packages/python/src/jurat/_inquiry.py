@@ -131,9 +131,11 @@ class Inquiry:
         self._logged = [self._consult(lookup, claim, is_at_hand=False) for claim in self._logged]
 
         consulted = len(self._logged)
-        self._originals = {link.statement.digests[0] for link in self._links()} - {sha256}
-        self._read_parts(lookup, self._originals)
-        self._read_parts(lookup, {size.sha256 for size in sizes_of(self._links())} - self._originals - {sha256})
+        if links := self._links(self._known()):
+            self._originals = {link.statement.digests[0] for link in links} - {sha256}
+            self._read_parts(lookup, self._originals)
+            sizes = {size.sha256 for size in sizes_of(self._links(self._known()))}
+            self._read_parts(lookup, sizes - self._originals - {sha256})
         if not lookup.is_for_writer:
             self._read_colleagues()
         self._logged[consulted:] = [
@@ -184,13 +186,13 @@ class Inquiry:
     def _far_statements(self) -> list[Known]:
         return [each for each in self._far.values() if each]
 
-    def _near_statements(self) -> list[Known]:
+    def _near_among(self, known: list[Known]) -> list[Known]:
         """The trusted keys' statements about the file, of any type."""
-        return [each for each in self._known() if self._pins.trusts(each.claim.verdict.fingerprint, each.index)]
+        return [each for each in known if self._pins.trusts(each.claim.verdict.fingerprint, each.index)]
 
-    def _links(self, *, with_undecided: bool = True) -> list[Link]:
+    def _links(self, known: list[Known], *, with_undecided: bool = True) -> list[Link]:
         """The photo statements that give the file its sizes, by default with those that only may."""
-        return links_of(self._near_statements(), self._far_statements(), with_undecided=with_undecided)
+        return links_of(self._near_among(known), self._far_statements(), with_undecided=with_undecided)
 
     def _is_far(self, attestation: Attestation) -> bool:
         """Whether a new statement gives one of the file's originals other sizes."""
@@ -329,7 +331,7 @@ class Inquiry:
         )
         return replace(known, is_by_colleague=True) if is_colleague and known.may_object else known
 
-    def _consulted(self) -> list[Known]:
+    def _consulted(self, known: list[Known]) -> list[Known]:
         """Every statement that a rule may use or set aside because of what the log said about it.
 
         The doubts come from this list and not from what the rules keep, so that no failed look-up can drop a statement
@@ -340,8 +342,8 @@ class Inquiry:
             # A plain statement of any type may have been yanked.
             return one.is_judged or (one.is_plain and one.is_of_other_type)
 
-        judged = [each for each in self._known() if is_read(each) or each.is_by_colleague]
-        of_other_types = (each for each in self._near_statements() if not is_read(each))
+        judged = [each for each in known if is_read(each) or each.is_by_colleague]
+        of_other_types = (each for each in self._near_among(known) if not is_read(each))
         return judged + photos_among(of_other_types) + self._far_statements()
 
     def _note_doubts(self, claim: Genuine) -> None:
@@ -378,11 +380,12 @@ class Inquiry:
         for held in () if self._is_asked else self._held:
             if held.verdict.batch_time:
                 self._context.batches.note(held.checkpoint)
-        links = self._links(with_undecided=False)
-        known = with_loose_findings(self._known(), links, self._links(), self._sha256)
+        described = self._known()
+        links = self._links(described, with_undecided=False)
+        known = with_loose_findings(described, links, self._links(described), self._sha256)
         judged = [each for each in known if each.is_judged]
         statements = [*known, *self._unknown()]
-        consulted = [each.claim for each in (self._consulted() if self._is_asked else judged)]
+        consulted = [each.claim for each in (self._consulted(described) if self._is_asked else judged)]
         for claim in consulted:
             self._note_doubts(claim)
         signers = self._signers | {gap.fingerprint for gap in self._erased}

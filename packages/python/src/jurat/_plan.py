@@ -37,7 +37,7 @@ from ._submission import Confirmation, Submission, submit
 from ._text import Failure
 from ._undecided import lasting_doubt, refuse_undecided, undecided_against
 from ._withdrawal import WITHDRAWAL_TYPE
-from ._writer import PAYLOAD_TYPE, Status, id_of, payload_of, sign, sign_subjects
+from ._writer import PAYLOAD_TYPE, Status, id_of, payload_of, sign, sign_statement
 from ._writer_nodes import WriterNodes
 
 # The title of the refusal by which a log takes only digests from a key.
@@ -175,20 +175,21 @@ def _public_plan(candidate: Candidate, intent: Intent, desk: Desk) -> tuple[Plan
         look_up(subjects)
 
     # A repeated statement changes nothing, and its status says what became of it.
-    is_repeated = desk.has_logged(payload_of(subjects, key, type, words), of_files)
+    payload = payload_of(subjects, key, type, words)
+    is_repeated = desk.has_logged(payload, of_files)
     pasts = list(known.values())
     if vouches and not vouch_again:
         if routine or not is_repeated:
             refuse_revival(pasts, [known.get(digest_of(subjects[0]), past), *of_originals], desk)
         if not is_repeated:
-            refuse_gaps(pasts, candidate.payloads, payload_of(subjects, key, type, words))
+            refuse_gaps(pasts, candidate.payloads, payload)
     refuse_undecided(undecided)
     notices = not_checked(pasts + of_originals) + notices
 
     plan = Plan(
         candidate=candidate,
         sha256=sha256,
-        submission=sign_subjects(subjects, key, type, words),
+        submission=sign_statement(payload, key),
         notices=tuple(notices),
         has_only_name_hash=not photo and not words and name_hash_in(subjects[0].get("annotations")) is not None,
         desk=desk,

@@ -207,6 +207,8 @@ class Source:
 
 
 def _retry_after(response: urllib3.BaseHTTPResponse) -> int:
+    if "retry-after" not in response.headers:
+        return 0
     try:
         return math.ceil(urllib3.Retry().get_retry_after(response) or 0)
     except (InvalidHeader, OverflowError, ValueError):

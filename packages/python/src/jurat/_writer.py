@@ -57,13 +57,11 @@ class Attested:
 
 
 def sign(sha256: str, name: str | None, key: Key, predicate_type: str, predicate: Mapping[str, object]) -> Submission:
-    return sign_subjects([subject_of(sha256, name)], key, predicate_type, predicate)
+    return sign_statement(payload_of([subject_of(sha256, name)], key, predicate_type, predicate), key)
 
 
-def sign_subjects(
-    subjects: list[Subject], key: Key, predicate_type: str, predicate: Mapping[str, object]
-) -> Submission:
-    submission = sign_payload(payload_of(subjects, key, predicate_type, predicate), key)
+def sign_statement(payload: bytes, key: Key) -> Submission:
+    submission = sign_payload(payload, key)
     # A statement that the log would refuse is not sent.
     parse_attestation(submission.envelope)
     return submission
