@@ -10,6 +10,7 @@ import { after, mock, test } from "node:test";
 import { attest, readKey, withdraw, withdrawAll } from "../js/src/index.js";
 import { Log } from "../js/test/log.js";
 import { Council } from "../page/test/council.js";
+import { EVIDENCE, isEvidence, join, split } from "./evidence.js";
 import { clientsWith } from "./many-clients.js";
 import { Python } from "./python.js";
 
@@ -364,7 +365,7 @@ for (const [language, client] of Object.entries(clients)) {
     const { untrusted } = await trustAll([...files, [files[0][0], [{ receipt: kept[0].receipt }]]], node);
     assert.deepEqual(untrusted, [[40, "invalid"]]);
     const told = requests.map(({ path }) => path).join();
-    assert.ok(told.includes("records/proofs") && files.every(([content]) => !told.includes(sha256(content))));
+    assert.ok(told.includes(EVIDENCE) && files.every(([content]) => !told.includes(sha256(content))));
     assert.match((await attestAll(events("private", 1), url, { private: true, caption: "x" })).said, /salted already/);
   });
 
@@ -377,13 +378,26 @@ for (const [language, client] of Object.entries(clients)) {
     const files = contents.map((content, at) => [content, at % 2 === 0 ? [] : [{ receipt: kept[at].receipt }]]);
 
     const inBulk = (change) =>
-      relay(context, async ({ path }, forward) => (path.includes("records/proofs") ? change(path) : forward()));
-    const subjectsAt = async (path) => (await (await get(url + path)).json()).subjects;
-    const serving = (subjects) => ({ status: 200, body: JSON.stringify({ subjects }) });
+      relay(context, async ({ path }, forward) => (isEvidence(path) ? change(path) : forward()));
+    const partsAt = async (path) => split(Buffer.from(await (await get(url + path)).arrayBuffer()));
+    const serving = (parts) => ({ status: 200, body: join(parts) });
+    const isProof = ({ path }) => /subjects\/(?!7374616e64696e67)/.test(path);
+    /** Returns the lie that gives some parts other bodies. */
+    const replacing = (isMeant, bodyFor) => async (path) => {
+      const parts = await partsAt(path);
+      const meant = parts.filter(isMeant);
+      const bodies = await Promise.all(meant.map(bodyFor));
+      return serving(parts.map((part) => ({ ...part, body: bodies[meant.indexOf(part)] ?? part.body })));
+    };
     const lies = {
-      "an older size": async (path) => serving(await subjectsAt(path.replace(/size=\d+/, `size=${oldSize}`))),
-      "other subjects": async (path) => serving((await subjectsAt(path)).reverse()),
-      "other indexes": async (path) => serving((await subjectsAt(path)).map((one) => ({ ...one, indexes: [0] }))),
+      "an older size": replacing(isProof, async ({ path }) =>
+        Buffer.from(await (await get(`${url}/${path.replace(/size=\d+/, `size=${oldSize}`)}`)).arrayBuffer()),
+      ),
+      "other subjects": replacing(isProof, (_, at, all) => all.at(-1 - at).body),
+      "other indexes": replacing(
+        ({ path }) => path.includes("subject="),
+        () => Buffer.from('{"attestations":[{"index":0}]}'),
+      ),
     };
     for (const [name, lie] of Object.entries(lies)) {
       const liar = await inBulk(lie);
@@ -419,7 +433,7 @@ for (const [language, client] of Object.entries(clients)) {
       indexes,
       kept.toSpliced(1, 3).map(({ index }) => index),
     );
-    assert.ok(requests.length < files.length + 20, `${requests.length} requests`);
+    assert.ok(requests.length < 20, `${requests.length} requests`);
 
     const offline = await client.trust({ files: pairsOf(kept), anchor, options: { attestors: [vkey] } });
     assert.equal(offline.count, 60);

@@ -153,15 +153,19 @@ for (const [language, client] of Object.entries(clients)) {
     assert.equal(await client("judge", "retracted", [bad.falseProofs, copy]), "unchecked");
   });
 
-  test(`${language}: only the chosen node learns of the file`, async () => {
-    const told = new Set();
-    const listening = (node, place) =>
-      front((path) => {
-        if (isQuestion(path)) told.add(place);
-        return node;
-      });
-    assert.equal(await client("judge", "kept", await Promise.all([copy, log.url, log.url].map(listening))), "trusted");
-    assert.deepEqual([...told], [1]);
+  test(`${language}: only the first node and the chosen one learn of the file`, async () => {
+    async function placesTold(nodes) {
+      const told = new Set();
+      const listening = (node, place) =>
+        front((path) => {
+          if (isQuestion(path)) told.add(place);
+          return node;
+        });
+      assert.equal(await client("judge", "kept", await Promise.all(nodes.map(listening))), "trusted");
+      return [...told];
+    }
+    assert.deepEqual(await placesTold([log.url, copy, log.url]), [0]);
+    assert.deepEqual(await placesTold([copy, copy, log.url, log.url]), [0, 2]);
   });
 }
 

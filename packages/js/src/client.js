@@ -85,7 +85,7 @@ export async function withdrawAll(file, reason, key, node, anchor, options = {})
   const spared = keep && withdrawalSubject(attestationIn(keep));
   const sha256 = await checkedDigest(file, options);
   const desk = writer.desk();
-  writer.nodes.expected = desk.wantsAbout([sha256]);
+  desk.expect([sha256]);
   const glimpse = await desk.glimpseOf(sha256);
   const past = glimpse.found;
   if (colleagues && past.ruling && past.standing?.role !== "admin") {

@@ -205,6 +205,11 @@ export class Desk {
     return all.map((subject) => ({ subject }));
   }
 
+  /** Has the first request ask about some files, unless it was sent already. @param {string[]} digests */
+  expect(digests) {
+    this.nodes.expected = this.wantsAbout(digests);
+  }
+
   /** Returns the latest proof of absence, if one node has proven that for each file that was looked up. */
   absence() {
     const all = Array.from(this.pasts.values(), ({ absence }) => absence);

@@ -106,7 +106,7 @@ async function publicPlan(candidate, intent, writer, desk) {
 
   const [subject] = subjects;
   const vouches = !("finding" in predicate) && type !== MANIFEST_TYPE && type !== WITHDRAWAL_TYPE;
-  if (vouches) writer.nodes.expected = desk.wantsAbout(subjects.map(({ digest }) => digest.sha256));
+  if (vouches) desk.expect(subjects.map(({ digest }) => digest.sha256));
   const [past] = vouches ? await lookUp([subject]) : [{ statements: [] }];
 
   let notices = [...beside.notices];

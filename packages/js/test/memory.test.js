@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { cpSync, readFileSync, renameSync } from "node:fs";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
-import { attest, digest, find, generateKey, Memory, updateAnchor, verify, withdraw, withMemory } from "../src/index.js";
+import { attest, find, generateKey, Memory, updateAnchor, verify, withdraw, withMemory } from "../src/index.js";
 import { compareWithMemory } from "../src/memory.js";
 import { attestFile, saveReceipt } from "../src/node.js";
 import { isPrefix, node } from "../src/tree.js";
@@ -217,10 +217,9 @@ test("a node that lags gets time to catch up", { skip }, async (t) => {
   const anchor = withMemory(log.anchor, new Memory());
   let lags = true;
   await attest("first", key, log.url, anchor);
-  const sha256 = await digest("first");
-  const old = await (await fetch(`${log.url}/api/v1/subjects/${sha256}/proof`)).text();
+  const old = await (await fetch(`${log.url}/checkpoint?certified`)).text();
   await attest("late", key, log.url, anchor);
-  const lagging = await log.proxy(t, new RegExp(`${sha256}/proof$`), (bytes) => {
+  const lagging = await log.proxy(t, /checkpoint/, (bytes) => {
     const shown = lags ? old : bytes;
     lags = false;
     return shown;

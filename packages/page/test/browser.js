@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { chromium } from "playwright-core";
+import { EVIDENCE, isEvidence, retold } from "../../stories/evidence.js";
 
 const PLACES = [process.env.CHROMIUM, "/usr/bin/chromium", "/usr/bin/google-chrome"];
 /** Browsers trust plain HTTP from 127.0.0.1, but not from another name for it. */
@@ -29,6 +30,35 @@ export async function open(browser, url, options = {}) {
   });
   await page.goto(url);
   return { page, surprises };
+}
+
+/**
+ * Changes a node's responses, and the parts of its evidence. Each lie is a pattern of paths, with a function from the
+ * honest JSON to other JSON or a status. Of those that match a path, the last is told.
+ */
+export function tellLies(page, ...lies) {
+  const lieAbout = (route) => lies.findLast(([paths]) => paths.test(route))?.[1];
+  async function respond(route, honest) {
+    const answer = await honest();
+    const change = lieAbout(route);
+    if (!change) return answer;
+    const changed = change(String(answer.body).startsWith("{") ? JSON.parse(answer.body) : null);
+    return typeof changed === "number" ? { status: changed } : { status: 200, body: JSON.stringify(changed) };
+  }
+  const routeOf = ({ pathname, search }) => pathname + search;
+  return page.route(
+    (url) => isEvidence(url.pathname) || Boolean(lieAbout(routeOf(url))),
+    async (request) => {
+      const url = new URL(request.request().url());
+      async function forward(route) {
+        const answer = await fetch(url.origin + route, { headers: { connection: "close" } });
+        return { status: answer.status, body: Buffer.from(await answer.arrayBuffer()) };
+      }
+      const route = routeOf(url);
+      const isSplit = isEvidence(route) && !lieAbout(EVIDENCE);
+      await request.fulfill(await (isSplit ? retold(route, forward, respond) : respond(route, () => forward(route))));
+    },
+  );
 }
 
 /** Answers the page's next question, and returns its text. */

@@ -7,6 +7,7 @@ import { execFileSync } from "node:child_process";
 import { cpSync, readdirSync } from "node:fs";
 import { after, before, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
+import { EVIDENCE, isEvidence, LIES_ABOUT_PARTS, retold } from "../../stories/evidence.js";
 import { expectVerdict, launch } from "./browser.js";
 import { Council } from "./council.js";
 import { draw, png } from "./drawing.js";
@@ -49,6 +50,12 @@ async function respond(path) {
   return responses.get(path);
 }
 
+/** A proof's path has the size of the log, which was another then. */
+function earlierTo(path) {
+  const [route] = path.split("?size=");
+  return earlier.get(path) ?? [...earlier].find(([known]) => known.startsWith(`${route}?size=`))?.[1];
+}
+
 /** Returns a genuine receipt of the same entry, under the newest checkpoint. */
 async function postdate(text) {
   const json = JSON.parse(text);
@@ -59,19 +66,22 @@ async function postdate(text) {
   return JSON.stringify({ ...json, receipt: [...head, ...path, "", checkpoint].join("\n") });
 }
 
-async function told(path) {
-  const response = await respond(path);
-  const lie = lies.find(({ kind }) => kind === path || kind === "*");
+async function told(path, honest = () => respond(path), kind = path) {
+  asked.add(kind);
+  const response = await honest();
+  const lie = lies.find((one) => one.kind === kind || one.kind === "*");
   if (!lie) return response;
-  if (lie.name === "refuse") return { status: 404, json: { detail: "refused" } };
-  if (lie.name === "replay") return earlier.get(path) ?? response;
-  return { ...response, body: await lie.tell(String(response.body)) };
+  if (lie.name === "refuse") return { status: lie.status ?? 404, json: { detail: "refused" } };
+  if (lie.name === "replay") return earlierTo(kind) ?? response;
+  return { ...response, body: await lie.tell(kind === EVIDENCE ? response.body : String(response.body)) };
 }
 
 async function relay(route) {
   const { pathname, search } = new URL(route.request().url());
-  asked.add(pathname + search);
-  await route.fulfill({ ...(await told(pathname + search)), headers: { "access-control-allow-origin": "*" } });
+  const path = pathname + search;
+  const evidence = () => retold(path, respond, (part) => told(part));
+  const response = await (isEvidence(path) ? told(path, evidence, EVIDENCE) : told(path));
+  await route.fulfill({ ...response, headers: { "access-control-allow-origin": "*" } });
 }
 
 /** Runs in the page. Drops a file, asks the log, and returns the outcome with the first words on the card. */
@@ -97,8 +107,12 @@ function check(page, file, wanted = []) {
 }
 
 function liesAboutResponse(path) {
+  // After 404, the page would do without the route in all later trials.
+  const aboutParts = Object.entries(LIES_ABOUT_PARTS).map(([name, tell]) => ({ name, tell }));
+  if (path === EVIDENCE) return [{ name: "refuse", status: 503 }, ...aboutParts].map((lie) => ({ ...lie, kind: path }));
+
   const later = path.startsWith("/api/v1/receipts/") ? [{ name: "postdate", tell: postdate }] : [];
-  const replay = earlier.has(path) && !earlier.get(path).body.equals(responses.get(path).body);
+  const replay = earlierTo(path) && !earlierTo(path).body.equals(responses.get(path).body);
   const emptying = path.startsWith("/tile/") ? EMPTYING.slice(0, 1) : EMPTYING;
   const all = [{ name: "refuse" }, ...emptying, ...(replay ? [{ name: "replay" }] : []), ...later];
   return all.map((lie) => ({ ...lie, kind: path }));

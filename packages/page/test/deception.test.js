@@ -6,7 +6,17 @@ import { after, afterEach, before, test } from "node:test";
 import { digest } from "jurat";
 import { subjectOf, topics } from "../../js/src/records.js";
 import { parseVkey } from "../../js/src/vkey.js";
-import { closePages, dropPaths, expectDetails, expectVerdict, goTo, launch, open, picture } from "./browser.js";
+import {
+  closePages,
+  dropPaths,
+  expectDetails,
+  expectVerdict,
+  goTo,
+  launch,
+  open,
+  picture,
+  tellLies,
+} from "./browser.js";
 import { Council } from "./council.js";
 
 const PHONE = { viewport: { width: 375, height: 667 } };
@@ -39,18 +49,14 @@ async function ask(page, ...names) {
   await page.getByRole("button", { name: "Ask the log" }).click();
 }
 
-/** Changes the node's answers to some paths: into other JSON, or into a status. */
-async function lie(page, paths, change) {
+/** Replaces the node's lies: it changes its answers to some paths into other JSON, or into a status. */
+async function lie(page, paths, change, ...further) {
   await page.unrouteAll();
-  await page.route(paths, async (route) => {
-    const changed = change(await (await fetch(route.request().url())).json());
-    await route.fulfill(typeof changed === "number" ? { status: changed } : { json: changed });
-  });
+  await tellLies(page, [paths, change], ...further);
 }
 
 /** Without its proofs about keys, a node gives only its word, as one under older rules does. */
-const hideKeyProofs = (page) =>
-  page.route(RegExp(Buffer.from("standing").toString("hex")), (route) => route.fulfill({ status: 404 }));
+const NO_KEY_PROOFS = [RegExp(Buffer.from("standing").toString("hex")), () => 404];
 
 test("a node that holds back a finding gets no green", async () => {
   const [{ leaf_hash }] = council.submit(`attest debunked --key desk.key --finding 'fake' -o finding`);
@@ -75,8 +81,7 @@ test("a withdrawal by an admin gets no green where the registry is missing or de
     [/api/, () => 404],
     [/registry/, (key) => ({ ...key, federation: null })],
   ]) {
-    await lie(page, paths, change);
-    await hideKeyProofs(page);
+    await lie(page, paths, change, NO_KEY_PROOFS);
     await ask(page, "overruled");
     await expectVerdict(page, "unchecked", /Can't check whether this was withdrawn/);
     await expectDetails(page, /whose key signed a withdrawal/);
@@ -86,10 +91,11 @@ test("a withdrawal by an admin gets no green where the registry is missing or de
 test("the headline says what is only the node's word, unproven or old", async () => {
   const { page } = await open(browser, url, PHONE);
   const headline = () => page.locator(".verdict > header").innerText();
-  await lie(page, /registry/, (key) => ({ ...key, role: "attestor" }));
+  const demoted = (key) => ({ ...key, role: "attestor" });
+  await lie(page, /registry/, demoted);
   await ask(page, "overruled");
   await expectVerdict(page, "withdrawn", /Staged/);
-  await hideKeyProofs(page);
+  await lie(page, /registry/, demoted, NO_KEY_PROOFS);
   await ask(page, "overruled");
   assert.match(await headline(), /Another key signed a withdrawal/);
   await picture(page, "phone-disputed", false);
@@ -149,7 +155,7 @@ test("a later colleague's manifest outdates a folder, and a node that hides whos
   await check();
   await expectVerdict(page, "bad", /not the folder that was signed/);
 
-  await page.route(RegExp(subjectOf(topics.key(parseVkey(vkey).key))), (route) => route.fulfill({ status: 404 }));
+  await tellLies(page, [RegExp(subjectOf(topics.key(parseVkey(vkey).key))), () => 404]);
   await check();
   await expectVerdict(page, "unchecked", /not confirmed/);
 });

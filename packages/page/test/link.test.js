@@ -8,7 +8,7 @@ import { after, afterEach, before, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { subjectOf, topics } from "../../js/src/records.js";
 import { parseVkey } from "../../js/src/vkey.js";
-import { expectDetails, expectVerdict, launch, open, picture } from "./browser.js";
+import { expectDetails, expectVerdict, launch, open, picture, tellLies } from "./browser.js";
 import { Council, inProject } from "./council.js";
 
 const LANGUAGES = ["en", "es", "fr", "de", "ar"];
@@ -177,7 +177,7 @@ test("strangers' findings don't push a member's out", async () => {
 
 test("a source that hides whose finding it is doesn't pass unnoticed", async () => {
   const key = parseVkey(String(council.read("checker.pub"))).key;
-  await page.route(RegExp(subjectOf(topics.key(key))), (route) => route.fulfill({ status: 404 }));
+  await tellLies(page, [RegExp(subjectOf(topics.key(key))), () => 404]);
   await follow({ file: "objected/launch.jpg" });
   await expectVerdict(page, "good", /did not prove that none of its organisations disputes/);
 });

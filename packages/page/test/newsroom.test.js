@@ -18,6 +18,7 @@ import {
   open,
   picture,
   save,
+  tellLies,
 } from "./browser.js";
 import { Council, inProject } from "./council.js";
 
@@ -175,7 +176,7 @@ test("a withdrawal shows on the node's page and from its receipt, and a node tha
   await page.goto(council.page(`${PINNED} --lookup ${council.url}`));
   await choose(page, "mistake.jpg", "mistake.jpg.jurat", "withdrawal.jurat");
   await expectVerdict(page, "withdrawn", /Wrong place/);
-  await page.route(/subject=/, (route) => route.fulfill({ json: { attestations: [] } }));
+  await tellLies(page, [/subject=/, () => ({ attestations: [] })]);
   await check(page, "mistake.jpg");
   await ask(page);
   await expectVerdict(page, "unchecked", /Can't check whether this was withdrawn/);

@@ -8,7 +8,7 @@ import { dirname, join } from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { generateKey } from "jurat";
 import { concat, hash, utf8 } from "../../js/src/bytes.js";
-import { answer, closePages, drop, dropPaths, expectVerdict, goTo, launch, open, picture, save } from "./browser.js";
+import { tellLies, answer, closePages, drop, dropPaths, expectVerdict, goTo, launch, open, picture, save } from "./browser.js";
 
 const JURAT = process.env.JURAT_BIN ?? new URL("../../../target/debug/jurat", import.meta.url).pathname;
 
@@ -108,22 +108,22 @@ test("a node that lies about a receipt, or has none, neither hides nor changes t
   writeFileSync(join(folder, "other.txt"), "another file");
   jurat("attest", "other.txt", "--key", "press.key", "--node", url);
   const receipt = readFileSync(join(folder, "other.txt.jurat"), "utf8");
-  await page.route("**/api/v1/receipts/*", (route) => route.fulfill({ json: { receipt } }));
+  await tellLies(page, [/\/receipts\//, () => ({ receipt })]);
   const choose = () => page.getByLabel("Look up files").setInputFiles(file("mine.txt", "known to the log"));
   await choose();
   await expectVerdict(page, "unsure", /another name: known.txt/);
-  await page.route("**/api/v1/receipts/*", (route) => route.fulfill({ status: 500, json: {} }));
+  await tellLies(page, [/\/receipts\//, () => 500]);
   await choose();
   await expectVerdict(page, "unsure", /another name: known.txt/);
 });
 
 test("an empty list, or the proof about another file, is not taken for absence", async () => {
   const { page } = await open(browser, url);
-  await page.route(/subject=/, (route) => route.fulfill({ json: { attestations: [] } }));
+  await tellLies(page, [/subject=/, () => ({ attestations: [] })]);
   await drop(page, [["mine.txt", "known to the log"]]);
   await expectVerdict(page, "unchecked", /Can't tell/, /has 1 statement about this file, but only 0/);
   const json = await (await fetch(`${url}/api/v1/subjects/${"0".repeat(64)}/proof`)).json();
-  await page.route("**/proof", (route) => route.fulfill({ json }));
+  await tellLies(page, [/\/proof/, () => json]);
   await drop(page, [["mine.txt", "known to the log"]]);
   await expectVerdict(page, "unchecked", /Can't tell/, /answer can't be checked/);
 });

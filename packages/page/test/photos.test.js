@@ -14,7 +14,7 @@ import { readReceipt } from "../../js/src/receipt.js";
 import { subjectOf, topics } from "../../js/src/records.js";
 import { parseAttestation } from "../../js/src/statement.js";
 import { parseVkey } from "../../js/src/vkey.js";
-import { countWords, expectVerdict, goTo, launch, open, picture, save } from "./browser.js";
+import { countWords, expectVerdict, goTo, launch, open, picture, save, tellLies } from "./browser.js";
 import { Council } from "./council.js";
 import { crop, draw, paint, paste, png, turn } from "./drawing.js";
 
@@ -263,7 +263,7 @@ test("a source can't slip a stranger's photo in by proving nothing about the key
   const key = parseVkey(String(council.read("stranger.pub"))).key;
   const url = `${council.url}/api/v1/photos?key=${hex(key)}`;
   await page.route(LISTS, async (route) => route.fulfill({ response: await route.fetch({ url }) }));
-  await page.route(RegExp(subjectOf(topics.key(key))), (route) => route.fulfill({ status: 404 }));
+  await tellLies(page, [RegExp(subjectOf(topics.key(key))), () => 404]);
   await page.goto(`${council.url}/`);
   await page.locator("#file").setInputFiles(council.path("parade-copy.png"));
   assert.match(await search(), /No similar photo.*didn't prove them: 1/s);

@@ -21,8 +21,12 @@ export const captionOf = ({ claim }) => wordsIn(claim.verdict).caption ?? "";
 /** @param {string} caption */
 export const inQuotes = (caption) => `\u201c${readable(brief(caption))}\u201d`;
 
-/** @param {Key} key @param {AbortSignal} signal */
-const deskOf = (key, signal) => new Desk(key.vkey, new WriterNodes(".", anchor(), signal));
+/** @param {string[]} digests The files that will be looked up. @param {Key} key @param {AbortSignal} signal */
+function deskOf(digests, key, signal) {
+  const desk = new Desk(key.vkey, new WriterNodes(".", anchor(), signal));
+  desk.expect(digests);
+  return desk;
+}
 
 /**
  * Asks the editor if a statement would undo a withdrawal or a correction, and throws if she declines. Returns whether
@@ -33,7 +37,7 @@ const deskOf = (key, signal) => new Desk(key.vkey, new WriterNodes(".", anchor()
  * @param {AbortSignal} signal
  */
 export async function confirmRevival(digests, caption, key, signal) {
-  const desk = deskOf(key, signal);
+  const desk = deskOf(digests, key, signal);
   const pasts = [];
   for (const sha256 of digests) pasts.push(await desk.pastOf(sha256));
 
@@ -65,14 +69,14 @@ function confirmOrThrow(question) {
  * @param {AbortSignal} signal
  */
 export async function leftToRetract(sha256, key, signal) {
-  const desk = deskOf(key, signal);
+  const desk = deskOf([sha256], key, signal);
   const { taken, gap } = await retractionOf(sha256, await desk.glimpseOf(sha256), desk, true);
   return { left: taken.map(({ claim }) => claim.signed.id), hasGap: Boolean(gap) };
 }
 
 /** Whether the key or a colleague vouches for a file as one of several sizes. @param {string} sha256 @param {Key} key @param {AbortSignal} signal */
 export async function hasOtherSizes(sha256, key, signal) {
-  const desk = deskOf(key, signal);
+  const desk = deskOf([sha256], key, signal);
   const { statements } = await desk.pastOf(sha256);
   return photosAmong(statements.filter(desk.counts).filter(stands)).some(({ photo }) => countSizes(photo.files) > 1);
 }

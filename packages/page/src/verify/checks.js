@@ -1,6 +1,7 @@
 // Checking the chosen files against their receipts, and against the log if the reader asks for that.
 
 import { checkFile, checkFolder } from "../../../js/src/claim.js";
+import { wantsOf } from "../../../js/src/inquiry.js";
 import { children } from "../../../js/src/json.js";
 import { digestsOfPhoto } from "../../../js/src/photo.js";
 import { WITHDRAWAL_TYPE } from "../../../js/src/withdrawal.js";
@@ -73,6 +74,7 @@ export async function checkAll(chosen, task, { signal, sources, asksLog }) {
     const demands = { ...pins(asked.has(one)), signal, name: one.path };
     /** @param {Lookup | null} lookup */
     const question = (lookup) => checkMatch(one, { loose, isPrivate: isPrivate(one) }, lookup, demands);
+    if (asked.has(one)) await sources?.expect(() => wantsAbout(one, isPrivate(one), demands));
     const answer = await (sources && asked.has(one) ? sources.ask(question) : question(null));
     const result = answer && asked.has(one) ? news.note(one, answer) : answer;
     if (result) results.push({ ...result, picture: one.sha256 ? pictures.get(one.sha256) : undefined });
@@ -111,6 +113,14 @@ export async function checkAll(chosen, task, { signal, sources, asksLog }) {
     /** Whether nothing was chosen besides packs. */
     arePacked: matches.length === 0 && bags.length > 0,
   };
+}
+
+/** Returns what a file's check asks first. A folder would have to be compared twice. @param {Match} match @param {boolean} isPrivate @param {Demands} options */
+async function wantsAbout(match, isPrivate, options) {
+  const { sha256, contents, evidence } = match;
+  if (contents || !sha256) return [];
+  const claims = await Promise.all(evidence.map((one) => checkEvidence(match, one, options)));
+  return wantsOf({ sha256, claims, isPrivate }, {});
 }
 
 /** @param {Chosen} chosen @returns {Chosen} */

@@ -4,6 +4,7 @@ import { gradeOf } from "../../../js/src/answers.js";
 import { Nodes } from "../../../js/src/nodes.js";
 import { anchor, council, extendHistory, noteProofsIn } from "../trust.js";
 
+/** @import { Want } from "../../../js/src/evidence.js" */
 /** @import { Lookup } from "../../../js/src/lookup.js" */
 /** @import { Result } from "../headline.js" */
 
@@ -13,6 +14,11 @@ export class Sources {
     this.nodes = new Nodes(addresses, { anchor, extend: extendHistory }, { signal });
     /** The size that the page knew the log to have when this check began. */
     this.knownSize = council.provenSize;
+  }
+
+  /** Lets the first question share its round trip with the history. @param {() => Promise<Want[]>} foresee */
+  async expect(foresee) {
+    if (!this.nodes.chosen) this.nodes.expected = await foresee();
   }
 
   /** Returns the best answer to a question. @param {(lookup: Lookup) => Promise<Result | null>} question */
