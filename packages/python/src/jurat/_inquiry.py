@@ -158,7 +158,7 @@ class Inquiry:
                     self._doubts.add("key-unproven")
             theirs = [each for each in self._deferred if self._colleagues.has(fingerprint_of(each.key), each.place)]
             for batch in in_batches(theirs, lambda _: 0):
-                entries = (entry for each in batch for entry in each.search.entries_at([each.place]))
+                entries = (entry for each in batch for entry in each.search.sent_entries([each.place]))
                 self._head.lookup.prefetch([need for entry in entries for need in _needs_of_entry(entry)])
                 for search, index, _, name, about, held in batch:
                     self._add(search, held or search.entry_at(index), name, about)

@@ -1,6 +1,5 @@
 """The entries of a log about a digest. A node or a look-up file says where to look; each entry is then proven."""
 
-import collections
 import contextlib
 import copy
 import itertools
@@ -317,20 +316,17 @@ class Search:
         parts = self.source.kept.parts
         if not parts or parts.size != self.checkpoint.size:
             return
-        indexes = [index for index in indexes if 0 <= index < parts.size]
-        # A bundle is less work for both sides than many of its entries with their proofs.
-        counts = collections.Counter(index // WIDTH for index in indexes)
-        scattered = (index for index in indexes if counts[index // WIDTH] < WIDTH // 2)
-        self.lookup.prefetch([("entries", str(index)) for index in scattered], with_tiles=False)
+        self.lookup.prefetch(
+            [("entries", str(index)) for index in indexes if 0 <= index < parts.size], with_tiles=False
+        )
         if self.look_ahead:
-            self.look_ahead(self.entries_at(indexes))
+            self.look_ahead(self.sent_entries(indexes))
 
-    def entries_at(self, indexes: Iterable[int]) -> Iterator[Entry]:
-        """The digest's entries among some indexes, unproven and only as far as they can be read."""
-        with contextlib.suppress(Failure):
-            for index in indexes:
-                if found := _attestation_about(self.sha256, self.tiles.entry(index)):
-                    yield Entry(index, *found, [])
+    def sent_entries(self, indexes: Iterable[int]) -> Iterator[Entry]:
+        """The digest's entries among some indexes, as far as they came as evidence. They cost no request."""
+        for index in indexes:
+            if (sent := self.tiles.sent(index)) and (found := _attestation_about(self.sha256, sent.entry)):
+                yield Entry(index, *found, sent.hashes)
 
     def listed_or_proven(self, attestor: Vkey | None) -> Iterator[int]:
         """Like `listed`, but a writer also reads the bundle of the first entry that the proof names.

@@ -60,18 +60,18 @@ def is_prefix(old_size: int, old_root: bytes, size: int, root: bytes, proof: lis
     return is_included(hashes[0], index, index + 1, old_root, left)
 
 
-class _Included(NamedTuple):
+class Included(NamedTuple):
     entry: bytes
     hashes: list[bytes]
 
 
 @functools.lru_cache(maxsize=RECENT_ENTRIES)
-def _included_in(part: bytes, index: int, size: int, root: bytes) -> _Included | None:
+def _included_in(part: bytes, index: int, size: int, root: bytes) -> Included | None:
     """Reads a part that has the number of hashes in an entry's inclusion proof, those hashes, and the entry."""
     end = 1 + 32 * part[0]
     entry, hashes = part[end:], [part[at : at + 32] for at in range(1, end, 32)]
     is_proven = end <= len(part) and is_included(sha256(b"\0", entry), index, size, root, hashes)
-    return _Included(entry, hashes) if is_proven else None
+    return Included(entry, hashes) if is_proven else None
 
 
 class Tiles:
@@ -110,7 +110,7 @@ class Tiles:
 
     def prove(self, index: int, entry: bytes) -> list[bytes]:
         """The inclusion proof of an entry."""
-        if (sent := self._sent(index)) and sent.entry == entry:
+        if (sent := self.sent(index)) and sent.entry == entry:
             return sent.hashes
         hashes = []
         start = 0
@@ -127,7 +127,7 @@ class Tiles:
 
     def entry(self, index: int) -> bytes:
         """An entry, unchecked."""
-        if sent := self._sent(index):
+        if sent := self.sent(index):
             return sent.entry
         number, place = divmod(index, WIDTH)
         if number not in self._last_bundle:
@@ -137,13 +137,13 @@ class Tiles:
 
     def leaf(self, index: int) -> bytes:
         """An entry's leaf hash, unchecked."""
-        sent = self._sent(index)
+        sent = self.sent(index)
         return sha256(b"\0", sent.entry) if sent else self._subtree(index, index + 1)
 
-    def _sent(self, index: int) -> _Included | None:
+    def sent(self, index: int) -> Included | None:
         """An entry that came as evidence, if its proof holds. It needs no bundle and no tile."""
         parts = self._source.kept.parts
-        part = parts.get(entry_path(index, self._size)) if parts else None
+        part = parts.get(entry_path(index, self._size)) if parts and index >= 0 else None
         return _included_in(part, index, self._size, self._root) if part else None
 
     def _subtree(self, start: int, end: int, cut: int = 0) -> bytes:
