@@ -1,4 +1,4 @@
-// The requests that each call of both packages sends. They are sequential, so each is a round trip.
+// The requests that each call of both packages sends.
 
 import assert from "node:assert/strict";
 import { after, test } from "node:test";

@@ -100,7 +100,8 @@ export class Log {
       const { method, url, headers } = request;
       const sent = method === "POST" ? await buffer(request) : undefined;
       const forward = async (route) => {
-        const answer = await fetch(this.url + route, { method, body: sent });
+        const type = sent && { "content-type": headers["content-type"] };
+        const answer = await fetch(this.url + route, { method, headers: type, body: sent });
         return { status: answer.status, body: Buffer.from(await answer.arrayBuffer()) };
       };
       async function respond(route, honest) {
