@@ -903,6 +903,6 @@ export function describePolicy(policy: Text | Anchor): { origins: string[]; witn
 
 /**
  * The URL of a node or a published copy, or several of one log in the order that you prefer. All are asked for their
- * checkpoints. The question goes to the first that has the largest, and to the next if that one fails.
+ * checkpoints. The question goes to the first, then to the first that has the largest, and to the next if that one fails.
  */
 export type Nodes = string | URL | readonly (string | URL)[];
