@@ -6,6 +6,8 @@ import { Tiles } from "../js/src/tiles.js";
 /** @typedef {{ path: string, body: Buffer }} Part */
 
 export const EVIDENCE = "/api/v1/evidence";
+/** Matches all other routes, and so each part of the evidence. */
+export const SINGLE_ROUTES = new RegExp(`^(?!${EVIDENCE})`);
 
 /** @param {string} route */
 export const isEvidence = (route) => route.split("?")[0] === EVIDENCE;

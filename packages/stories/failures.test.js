@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { after, mock, test } from "node:test";
 import { attest, judge, readKey, withdrawAll } from "../js/src/index.js";
 import { Log } from "../js/test/log.js";
+import { isEvidence, SINGLE_ROUTES } from "./evidence.js";
 import { Python } from "./python.js";
 
 const log = new Log();
@@ -52,22 +53,27 @@ const publish = (content) =>
   attest(content, key, url, anchor, { caption: "first", photo, renditions: [{ file: `${content} small` }] });
 
 /**
- * Plays rounds, each with a new name and a relay that fails a later request, until one has no such request.
+ * Plays rounds, each with a new name and a relay that fails a later request, until one has no such request. Single
+ * requests make up for evidence that fails, so the rounds are repeated at a node without that route.
  * @param {import("node:test").TestContext} context
  * @param {(name: string, node: string) => Promise<void>} round
- * @param {boolean} isLasting Whether the same request fails each time in its round.
+ * @param {boolean} isLasting Whether the same request fails each time in its round, and is missing from the evidence.
  */
 async function withEachFailure(context, round, isLasting = false) {
-  let left = -1;
-  let failed;
-  const node = await log.proxy(context, /./, (body, request) => {
-    if (left-- === 0) failed = request.url;
-    return request.url === failed && (isLasting || left === -1) ? 500 : body;
-  });
-  for (let failing = 0; left < 0; failing += 1) {
-    left = failing;
-    failed = undefined;
-    await context.test(`request ${failing}`, () => round(`${context.name} ${failing}`, node));
+  for (const hasEvidence of [true, false]) {
+    let left = -1;
+    let failed;
+    const node = await log.proxy(context, isLasting && hasEvidence ? SINGLE_ROUTES : /./, (body, { url }) => {
+      if (!hasEvidence && isEvidence(url)) return 404;
+      if (left-- === 0) failed = url;
+      return url === failed && (isLasting || left === -1) ? 500 : body;
+    });
+    for (let failing = 0; left < 0; failing += 1) {
+      left = failing;
+      failed = undefined;
+      const name = `${hasEvidence ? "request" : "single request"} ${failing}`;
+      await context.test(name, () => round(`${context.name} ${name}`, node));
+    }
   }
 }
 

@@ -6,6 +6,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { attest, digest, judge, readKey, withdrawAll } from "../js/src/index.js";
 import { Log, withdrawOwn } from "../js/test/log.js";
+import { SINGLE_ROUTES } from "./evidence.js";
 import { Python } from "./python.js";
 
 const log = new Log();
@@ -142,7 +143,7 @@ for (const [language, client] of Object.entries(clients)) {
     await client.attest(client.file(name), log.url, {});
     const frozen = new Map();
     const freeze = (body, { url }) => frozen.get(url) ?? frozen.set(url, body).get(url);
-    const lagging = await log.proxy(context, /^(?!\/api\/v1\/evidence)/, freeze);
+    const lagging = await log.proxy(context, SINGLE_ROUTES, freeze);
     for (const path of ["checkpoint?certified", `api/v1/subjects/${await digest(Buffer.from(name))}/proof`]) {
       await (await fetch(`${lagging}/${path}`)).arrayBuffer();
     }
