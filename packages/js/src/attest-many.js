@@ -148,8 +148,9 @@ class Run {
     }
     const writer = new Writer(intent.key, this.nodes);
 
-    // Only a public statement names its digest.
-    if (!isPrivate) await writer.nodes.prefetch(writer.desk().wantsAbout(files.map(({ sha256 }) => sha256)));
+    // Only a public statement names its digest, and a withdrawn manifest may still stop a file's first one.
+    const named = isPrivate ? [] : files.filter(({ beside }) => beside.isPublished || beside.manifests.length === 0);
+    await writer.nodes.prefetch(writer.desk().wantsAbout(named.map(({ sha256 }) => sha256)));
     for (const job of batch) {
       await this.takeTurn();
       try {
