@@ -153,6 +153,14 @@ class Requests(AtNode):
         self.assertIn(sha256(attested.manifest), "".join(self.paths))
         self.assertNotIn(sha256(b"a tip"), "".join(self.paths))
 
+    def test_no_request_names_a_file_that_its_withdrawn_manifest_keeps_out_of_the_log(self):
+        path = self.log.write("retracted", b"a retracted tip")
+        attested = self.attest(path, private=True)
+        jurat.save_receipt(path, attested)
+        self.withdraw(attested.receipt)
+        self.assertRaisesRegex(jurat.Failure, "was withdrawn", self.attest, path, node=self.node, public=True)
+        self.assertNotIn(sha256(b"a retracted tip"), "".join(self.paths))
+
     def test_a_thousand_statements_take_three_round_trips(self):
         strangers = [jurat.generate_key("stranger") for _ in range(998)]
         for file, keys, options in (

@@ -84,11 +84,13 @@ def needs_of_plan(candidate: Candidate, intent: Intent) -> list[Need]:
     """The evidence with which `plan_for` begins. Only a public statement names its digest."""
     if candidate.record:
         return []
-    digests = [sha256 for sha256, _ in candidate.manifests]
-    if candidate.manifest:
-        digests += [candidate.sha256] if candidate.is_published and not intent.vouch_again else []
+    if candidate.manifests:
+        # If they are withdrawn, the file's digest stays out of the log.
+        digests = [sha256 for sha256, _ in candidate.manifests]
+    elif candidate.manifest:
+        digests = [candidate.sha256] if candidate.is_published and not intent.vouch_again else []
     else:
-        digests += map(digest_of, candidate.subjects) if _vouches(intent) else ()
+        digests = list(map(digest_of, candidate.subjects)) if _vouches(intent) else []
         # Most statements are signed as they were given.
         payload = payload_of(list(candidate.subjects), intent.key, intent.type, intent.words)
         digests.append(subject_of_withdrawal(public_key(intent.key.vkey), signed_message(PAYLOAD_TYPE, payload)))
