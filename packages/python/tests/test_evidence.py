@@ -298,6 +298,25 @@ class Lies(AtNode):
                     noticed += [path] if said != truth else []
             self.assertRegex(" ".join(noticed), "/proof")
 
+    def test_a_writer_fails_over_whichever_part_is_false(self):
+        self.attest(b"failed over", caption="first")
+        current = self.attest(b"failed over", NIGHT, caption="second")
+        paths, turn = [], [None]
+
+        def lie(parts):
+            paths[:] = paths or [path for path, _ in parts]
+            return response_of((path, b"{}" if path == turn[0] else body) for path, body in parts)
+
+        def repeat():
+            with self.assertWarnsRegex(UserWarning, "another caption since"):
+                return self.attest(b"failed over", node=nodes, caption="first").status
+
+        nodes = [self.lying(lie), self.log.url]
+        repeat()
+        self.assertIn(f"entry/{current.verdict.index}", " ".join(paths))
+        for turn[0] in paths:
+            self.assertEqual(repeat(), "corrected", turn[0])
+
     def test_a_forged_checkpoint_or_history_is_not_believed(self):
         receipt = self.attest(b"redated").receipt
 
