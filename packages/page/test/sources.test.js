@@ -56,14 +56,14 @@ test("a source that proves a fresh answer is the only one to learn of the file",
   assert.deepEqual([...asked], ["node"]);
 });
 
-test("a source that lags hides no withdrawal in any position, and doesn't learn of the file", async () => {
+test("a source that lags hides no withdrawal in any position, and learns of the file only in the first", async () => {
   for (const sources of [
     ["earlier", "broken", "node"],
     ["broken", "earlier", "node"],
     ["node", "broken", "earlier"],
   ]) {
     assert.equal(await outcomeOf(WITHDRAWN, sources), "withdrawn", String(sources));
-    assert.ok(!asked.has("earlier"));
+    assert.equal(asked.has("earlier"), sources[0] === "earlier");
   }
 });
 
