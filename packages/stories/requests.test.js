@@ -1,4 +1,4 @@
-// The requests that each call of both packages sends. They are sequential, so each is a round trip.
+// The requests that each call of both packages sends.
 
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
@@ -6,6 +6,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { attest, digest, judge, readKey, withdrawAll } from "../js/src/index.js";
 import { Log, withdrawOwn } from "../js/test/log.js";
+import { SINGLE_ROUTES } from "./evidence.js";
 import { Python } from "./python.js";
 
 const log = new Log();
@@ -141,7 +142,8 @@ for (const [language, client] of Object.entries(clients)) {
     const name = `${language} lagging`;
     await client.attest(client.file(name), log.url, {});
     const frozen = new Map();
-    const lagging = await log.proxy(context, /./, (body, { url }) => frozen.get(url) ?? frozen.set(url, body).get(url));
+    const freeze = (body, { url }) => frozen.get(url) ?? frozen.set(url, body).get(url);
+    const lagging = await log.proxy(context, SINGLE_ROUTES, freeze);
     for (const path of ["checkpoint?certified", `api/v1/subjects/${await digest(Buffer.from(name))}/proof`]) {
       await (await fetch(`${lagging}/${path}`)).arrayBuffer();
     }

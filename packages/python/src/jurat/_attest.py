@@ -1,20 +1,20 @@
 """Attesting one file or event."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
 from types import EllipsisType
 
 from ._anchor import Anchor, read_anchor
 from ._candidate import Item, candidate_of
 from ._claim import Checker
 from ._content import Content
+from ._frozen import replace
 from ._identity import Pins
 from ._intent import Intent, predicate_of
 from ._key import Key
 from ._nature import PLAIN_TYPE
 from ._nodes import Urls
 from ._photo import Photo, Rendition
-from ._plan import carry_out, plan_for, warn_of_status
+from ._plan import carry_out, needs_of_plan, plan_for, warn_of_status
 from ._sidecars import Folders
 from ._writer import Attested, accept
 from ._writer_nodes import WriterNodes
@@ -78,7 +78,8 @@ def attest(
         renditions=renditions,
     )
     candidate = candidate_of(file, name, intent, Folders())
-    nodes = WriterNodes(node, known, is_routine=routine, receipts=candidate.checkpoints)
+    needs = needs_of_plan(candidate, intent)
+    nodes = WriterNodes(node, known, needs=needs, is_routine=routine, receipts=candidate.checkpoints)
     plan = plan_for(candidate, intent, nodes, stacklevel=3)
     carry_out([plan], intent, nodes)
 

@@ -2,7 +2,7 @@
 
 import contextlib
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from typing import Literal
 
 from ._anchor import Anchor, Endorsement, requiring, rule_for, sole_operator
@@ -10,6 +10,7 @@ from ._checkpoint import Checkpoint, parse_checkpoint
 from ._content import Path, digest
 from ._ed25519 import holds
 from ._file_name import binds
+from ._frozen import replace
 from ._identity import Pins, fingerprint_of
 from ._json import value_or_text
 from ._lookup import Entry, Search
@@ -99,6 +100,8 @@ class Checker:
     anchor: Anchor
     pins: Pins = field(default_factory=Pins)
     type: str | None = None
+    compared: dict[str, Manifest] = field(default_factory=dict)
+    """The comparisons of a folder by their manifests' digests, so that another anchor doesn't read it again."""
 
     def file(self, sha256: LazyDigest, name: str | None, receipt: bytes) -> Claim:
         try:
@@ -148,7 +151,9 @@ class Checker:
             claim = self._with_type(replace(claim, verdict=verdict, is_private=manifest.private))
             if not callable(target):
                 claim = replace(claim, parts=tuple(each.sha256 for each in subjects if each.sha256))
-                return _with_differences(claim, compare_folder(manifest, subjects, target))
+                if manifest.sha256 not in self.compared:
+                    self.compared[manifest.sha256] = compare_folder(manifest, subjects, target)
+                return _with_differences(claim, self.compared[manifest.sha256])
 
             own = own_subjects(subjects, name) if name else []
             listed = (((each.sha256, each.name), None) for each in own or subjects)

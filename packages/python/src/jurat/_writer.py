@@ -57,13 +57,11 @@ class Attested:
 
 
 def sign(sha256: str, name: str | None, key: Key, predicate_type: str, predicate: Mapping[str, object]) -> Submission:
-    return sign_subjects([subject_of(sha256, name)], key, predicate_type, predicate)
+    return sign_statement(payload_of([subject_of(sha256, name)], key, predicate_type, predicate), key)
 
 
-def sign_subjects(
-    subjects: list[Subject], key: Key, predicate_type: str, predicate: Mapping[str, object]
-) -> Submission:
-    submission = sign_payload(payload_of(subjects, key, predicate_type, predicate), key)
+def sign_statement(payload: bytes, key: Key) -> Submission:
+    submission = sign_payload(payload, key)
     # A statement that the log would refuse is not sent.
     parse_attestation(submission.envelope)
     return submission
@@ -93,9 +91,11 @@ def id_of(receipt: bytes) -> str:
     return withdrawal_subject(parse_attestation(read_receipt(receipt).extra))
 
 
-def log_one(submission: Submission, sha256: str, nodes: WriterNodes, checker: Checker) -> Attested:
-    submit([submission], nodes)
-    return accept(submission.confirmed().receipt, sha256, replace(checker, anchor=nodes.anchor))
+def log_all(signed: Mapping[str, Submission], nodes: WriterNodes, checker: Checker) -> list[Attested]:
+    """Submits statements by their subjects in one request, and raises the first failure."""
+    submit(list(signed.values()), nodes)
+    current = replace(checker, anchor=nodes.anchor)
+    return [accept(each.confirmed().receipt, sha256, current) for sha256, each in signed.items()]
 
 
 def accept(receipt: bytes, sha256: str, checker: Checker) -> Attested:
