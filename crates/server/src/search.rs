@@ -34,17 +34,17 @@ pub struct Search {
 
 /// Searches the log for attestations.
 pub fn search(reader: &LogReader, search: &Search) -> Result<Found, LogError> {
-    search_without(reader, search, &Withheld::default(), usize::MAX)
+    search_without(reader, search, &Withheld::default(), usize::MAX).map(|(found, _)| found)
 }
 
 /// Like [`search`], and names withheld and erased matches without their content. The page ends once it has read
-/// `max_bytes` of entries.
+/// `max_bytes` of entries. Also returns the bytes that it has read.
 pub(crate) fn search_without(
     reader: &LogReader,
     search: &Search,
     withheld: &Withheld,
     max_bytes: usize,
-) -> Result<Found, LogError> {
+) -> Result<(Found, usize), LogError> {
     let size = reader.public_size();
     let begin = search.after.map_or(0, |after| after.size_through().value());
     let since = search.since.map(|since| reader.size_before(since)).transpose()?;
@@ -81,13 +81,8 @@ pub(crate) fn search_without(
     if all_seen && (candidates.len() < MAX_LOOKED_AT || next.is_some_and(|last| last + 1 >= range.end)) {
         next = None;
     }
-    Ok(Found {
-        log_size: size.value(),
-        root: reader.root_at(size)?.to_string(),
-        attestations,
-        next,
-        redacted,
-    })
+    let root = reader.root_at(size)?.to_string();
+    Ok((Found { log_size: size.value(), root, attestations, next, redacted }, bytes))
 }
 
 /// The entries of one attestor, which are read from the search tables as far as they are needed.

@@ -77,6 +77,8 @@ fn commands_repeat_no_request_and_send_independent_ones_together() {
     fs::write(scene.dir.path().join("desk.pub"), &scene.run("desk", "vkey desk.key").success().stdout)
         .unwrap();
     scene.run("desk", "federation add-attestors desk.pub --key lab --key desk.key").success();
+    // A request to enrol stays beside its key, so `attest` asks whether it was submitted.
+    fs::write(scene.dir.path().join("desk.enrol"), "").unwrap();
     // The tree then has two levels of tiles.
     scene.log_all((0..600).map(|number| ("other".into(), number.to_string())));
 
@@ -117,7 +119,7 @@ fn is_within_limits_on_a_terminal(scene: &Scene, run: u64) -> bool {
     [
         ("attest shown --caption first", 2, "receipt"),
         ("attest shown --caption better", 3, r#"readers now see: trusted, "better", which replaced "first""#),
-        ("withdraw shown --reason staged", 3, r#"readers now see: withdrawn, "staged""#),
+        ("withdraw shown --reason staged", 4, r#"readers now see: withdrawn, "staged""#),
     ]
     .into_iter()
     .all(|(line, round_trips, words)| {

@@ -4,8 +4,10 @@ use std::fs;
 
 use jurat_api::evidence::{EvidenceQuery, parts, write_part};
 use jurat_attest::{Council, Digest, Signer};
-use jurat_tests::until_true;
+use jurat_log::STATEMENT_PAYLOAD_TYPE;
+use jurat_tests::{Attestor, until_true};
 use jurat_verify::{Location, Outcome, Verifier};
+use serde_json::json;
 
 use super::{COPY, Conduct, FOUNDER, Front, Scene};
 
@@ -74,11 +76,29 @@ fn a_source_that_is_replayed_learns_no_digest() {
         scene.assert_outcomes("reader", &format!("early --registry {}", copy.url), &["withdrawn"]);
     }
 
+    // The node is ahead, and answers the questions.
+    let stale = Front::start(scene.http(COPY), Conduct::Lacking(&["evidence", "subjects", "attestations"]));
+    scene.attest("desk", "late").success();
+    scene.pin("both", &[&stale.url, &scene.url(FOUNDER)]);
+    for _ in 0..2 {
+        scene.assert_outcomes("both", "kept --online", &["trusted"]);
+    }
+
     let history = Council::unpinned(&copy.url).unwrap().history().unwrap();
     let verifier = Verifier::new(history.into()).with_log(Location::new(&copy.url).unwrap());
     assert_eq!(verifier.verify_path(scene.dir.path().join("early")).unwrap().outcome(), Outcome::Withdrawn);
-    let questions = copy.questions().concat();
+    let questions = [copy.questions(), stale.questions()].concat().concat();
     assert!(!questions.contains(&digest("kept")) && !questions.contains(&digest("early")), "{questions}");
+}
+
+#[test]
+fn the_node_of_another_pinned_log_learns_no_digest() {
+    let [scene, other] = [(); 2].map(|()| Scene::new());
+    let front = Front::start(other.http(FOUNDER), Conduct::Honest);
+    let network = Council::unpinned(&front.url).unwrap().history().unwrap().genesis().network();
+    scene.run("desk", &format!("use {} --network {network}", front.url)).success();
+    assert_eq!(scene.run("desk", &format!("verify kept --node {}", front.url)).code, Some(3));
+    assert!(!front.questions().concat().contains(&digest("kept")), "{:?}", front.questions());
 }
 
 #[test]
@@ -237,6 +257,40 @@ fn requests_and_responses_have_limits() {
     let length = node.get(&format!("/api/v1/evidence?subjects={subject}")).unwrap().body.len();
     assert!((EvidenceQuery::FULL_BYTES..EvidenceQuery::FULL_BYTES * 3 / 2).contains(&length), "{length}");
     scene.assert_outcomes("desk", "famous --online", &["trusted"]);
+}
+
+#[test]
+fn withheld_entries_count_towards_the_limit_of_a_response() {
+    const ENTRIES: u64 = 40;
+    let scene = Scene::new();
+    let node = scene.http(FOUNDER);
+    let subjects = Vec::from_iter((0..64).map(|number| digest(&number.to_string())));
+    let named = Vec::from_iter(subjects.iter().map(|it| json!({ "digest": { "sha256": it } })));
+    for number in 0..ENTRIES {
+        let statement = json!({
+            "_type": "https://in-toto.io/Statement/v1",
+            "subject": named,
+            "predicateType": format!("urn:example:{number}"),
+            "predicate": { "text": "a".repeat(50_000) },
+        });
+        let signed = Attestor::named("eve").sign(STATEMENT_PAYLOAD_TYPE, statement.to_string().as_bytes());
+        let logged = node.post(
+            "/api/v1/attestations?wait=receipt",
+            "application/json",
+            signed.to_envelope().as_bytes(),
+        );
+        scene
+            .run("desk", &format!("log withhold lab {} --reason spam", logged.unwrap().json()["index"]))
+            .success();
+    }
+
+    // Each page reads over a megabyte, and sends almost nothing.
+    until_true("the withholding", || {
+        let response = node.get(&format!("/api/v1/evidence?subjects={}", subjects.join(","))).unwrap().body;
+        let count = |kind: &str| parts(&response).filter(|(path, _)| path.contains(kind)).count();
+        assert!(count("attestations?") <= 3);
+        count("entry/") == 0
+    });
 }
 
 #[test]

@@ -74,7 +74,7 @@ const ROUTES: &str = "\
     get /api/v1/collusion 200 0
     get /api/v1/collusion/{federation} 200 0
     get /api/v1/subjects/{sha256}/proof 200 0
-    get /api/v1/evidence?subjects={sha256} 200 80
+    get /api/v1/evidence?subjects={sha256} 200 96
     get /api/v1/topics 200 0
     get /api/v1/topics/{topic} 200 0
     get /api/v1/topics/{topic}/price 200 0

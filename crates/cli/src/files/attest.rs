@@ -5,6 +5,7 @@ pub(crate) mod interruption;
 mod printing;
 
 use std::{
+    cell::OnceCell,
     path::{Path, PathBuf},
     sync::atomic::{AtomicBool, Ordering},
 };
@@ -352,16 +353,12 @@ fn submit(
         printer.print(event);
     };
 
-    let mut opened = None;
-    let mut awaits_enrolment = false;
+    let opened = OnceCell::new();
     let batch = if let Some(path) = &arguments.dsse {
         let vkey = arguments.key.as_deref().map(|key| PublicKey::read(key)?.into_attestor()).transpose()?;
         Batch::of_envelopes(path, vkey.as_ref(), arguments.out.as_deref(), &on_event)?
     } else {
-        let signer = &*opened.insert(arguments.signer(context)?);
-        let warning = open_enrolment(context, arguments, signer, council);
-        awaits_enrolment = warning.is_some();
-        output.complain_of(warning);
+        let signer = arguments.signer(context).map(|signer| opened.get_or_init(|| signer))?;
         let trust = trust(context, council);
         Batch::of_files(signer, &arguments.files()?, &arguments.claim(context, output)?, &trust, &on_event)?
     };
@@ -375,6 +372,9 @@ fn submit(
     }
     let submitted = batch.submit_if(council, |warnings| {
         context.check_nodes()?;
+        let enrolment = opened.get().and_then(|signer| open_enrolment(context, arguments, signer, council));
+        let awaits_enrolment = enrolment.is_some();
+        output.complain_of(enrolment);
         let mut risks: Vec<_> = warnings.iter().filter_map(|it| revival_in(it, arguments)).collect();
         let corrects_nothing = warnings.iter().any(|warning| matches!(warning, Warning::NotEnrolled { .. }));
         if arguments.caption.is_some() && (awaits_enrolment || corrects_nothing) {
@@ -388,7 +388,7 @@ fn submit(
         if risks.is_empty() { Ok(()) } else { confirm(&risks.join("\n")) }
     });
     let (files, paths) = printer.sum_up();
-    if let Some(signer) = opened
+    if let Some(signer) = opened.into_inner()
         && arguments.caption.is_some()
     {
         readers_view::after_caption(&Attester::new(signer, council.clone()), &files, &paths, output);

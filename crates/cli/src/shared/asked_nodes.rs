@@ -1,7 +1,7 @@
 //! Whether a pin's nodes are asked about files, or replayed.
 //!
 //! A reader sends a file's digest with the poll, before it has seen what the source is. A published copy, or a log under
-//! earlier rules, must learn nothing. So the state folder notes the URLs that have last proven the standing of keys. Without
+//! earlier rules, must learn nothing. So the state folder notes the URLs if the first has last been a node that proves keys. Without
 //! that note, a command takes one more round trip.
 
 use std::{fs, path::PathBuf};

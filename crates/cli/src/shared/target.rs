@@ -262,7 +262,7 @@ impl Context {
 
         let Some(found) = found else { return Ok(Sighting { pin: lost, shows_history: true }) };
         if found.place != likeliest.place {
-            offered = self.histories_at(source, &found.history, needs);
+            offered = self.histories_at(source, &found.history, &[]);
         }
         if let Some(file) = &found.pin.council {
             offered

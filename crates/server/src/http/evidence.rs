@@ -102,11 +102,18 @@ where
     };
     let mut collector = first.run(begin).await?;
     drop(first);
-    if !collector.is_done()
-        && let Ok(second) = reads.seat(Lane::Page)
-    {
-        collector = second.run(|is_wanted| collector.work(Turn::Long, is_wanted).map(|()| collector)).await?;
+
+    let mut response = collector.response().to_vec();
+    if !collector.is_done() {
+        let finish = move |is_wanted: &dyn Fn() -> bool| {
+            Ok(collector.work(Turn::Long, is_wanted).map(|()| collector.into_response()))
+        };
+        // A reader who gets no second turn fetches the rest singly.
+        if let Ok(second) = reads.seat(Lane::Page)
+            && let Ok(whole) = second.run(finish).await
+        {
+            response = whole?;
+        }
     }
-    let head = [(header::CONTENT_TYPE, OCTETS), (header::CACHE_CONTROL, BRIEF)];
-    Ok((head, collector.into_response()).into_response())
+    Ok(([(header::CONTENT_TYPE, OCTETS), (header::CACHE_CONTROL, BRIEF)], response).into_response())
 }

@@ -32,7 +32,8 @@ pub(crate) async fn find(
     };
     let search = move || {
         let found = search_without(&log.reader, &asked, &*log.withheld()?, PAGE_BYTES);
-        Ok(Json(found.map_err(|error| Problem::internal(&error))?).into_response())
+        let (found, _) = found.map_err(|error| Problem::internal(&error))?;
+        Ok(Json(found).into_response())
     };
     reads.run(Lane::Page, search).await.into_response()
 }

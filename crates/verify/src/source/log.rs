@@ -49,9 +49,9 @@ impl Log {
         self.lookup.as_ref().err()
     }
 
-    /// True if the whole log was read, or was to be.
-    pub const fn is_replay(&self) -> bool {
-        self.is_replay
+    /// Returns true if the first source is a node, and the log needs no replay. The next poll may then name a file.
+    pub fn takes_questions(&self) -> bool {
+        self.view.as_ref().is_some_and(|(view, _)| view.is_first_a_node()) && self.proves_keys()
     }
 
     /// The failure, if it is that the source's history of the council conflicts with the verifier's. Rely on neither then.
@@ -100,9 +100,9 @@ impl fmt::Debug for Log {
 }
 
 impl Verifier {
-    /// The questions with which the next [`ask`](Self::ask) begins. Whoever polls the nodes before that call should send them.
-    pub fn expected(&self) -> &[Need] {
-        &self.expected
+    /// Takes the questions with which the next [`ask`](Self::ask) would begin, for a caller who polls the nodes before that.
+    pub fn take_expected(&mut self) -> Vec<Need> {
+        std::mem::take(&mut self.expected)
     }
 
     /// Reads a whole log, so that its source can hide nothing. Time and memory grow with the log.
@@ -173,7 +173,7 @@ impl Verifier {
     }
 
     fn ask_shared(&mut self, source: SharedSource) -> Log {
-        let mut needs = std::mem::take(&mut self.expected);
+        let mut needs = self.take_expected();
         needs.push(Need::Start);
         self.open(source.clone(), Some(&needs), |view, _| {
             // A later node learns of a file only when it is asked for a verdict.

@@ -63,6 +63,8 @@ pub(crate) struct Ranking {
     pub(crate) histories: Vec<CouncilHistory>,
     /// True if the nodes that have answered show no checkpoint with entries.
     pub(crate) is_empty: bool,
+    /// Whether the first of the user's URLs has answered with evidence, whatever its rank. `None` if a lone source was not asked.
+    pub(crate) is_first_a_node: Option<bool>,
 }
 
 /// One node of a view.
@@ -155,7 +157,14 @@ impl Candidate {
 
 impl Ranking {
     pub(crate) const fn of(only: Candidate) -> Self {
-        Self { first: only, others: Vec::new(), size: 0, histories: Vec::new(), is_empty: false }
+        Self {
+            first: only,
+            others: Vec::new(),
+            size: 0,
+            histories: Vec::new(),
+            is_empty: false,
+            is_first_a_node: None,
+        }
     }
 }
 
@@ -281,6 +290,11 @@ impl View {
     /// Makes the next step of a command poll again. Those who hold this view can go on using it.
     pub(crate) fn expire(&self) {
         self.0.is_expired.store(true, Ordering::Relaxed);
+    }
+
+    /// Returns true if the source that a poll asks first has answered many questions at once, as only a node does.
+    pub(crate) fn is_first_a_node(&self) -> bool {
+        self.0.ranking.is_first_a_node.unwrap_or_else(|| self.0.ranking.first.cache.offers_evidence())
     }
 
     /// The number of ranked nodes.

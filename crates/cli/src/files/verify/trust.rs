@@ -276,15 +276,19 @@ impl<'a> Trust<'a> {
             let is_remembered =
                 !self.is_node_named() && self.arguments.registry.is_none() && node == remembered;
             // A node of another log says nothing about the file.
-            let is_asked = noted.as_ref().is_some_and(AskedNodes::are_asked)
-                || (self.arguments.registry.is_none() && self.is_node_named());
-            let needs = match verifier.expected() {
-                _ if self.arguments.registry.is_some() => &[],
-                needs @ [_, ..] if is_asked => needs,
-                _ => &[Need::Start][..],
+            let has_url = |pin: &Pin| pin.has_url_in(place);
+            let is_of_other_log =
+                !choice.pin.is_some_and(has_url) && self.settings().pins.iter().any(has_url);
+            let may_learn = if may_be_replayed {
+                noted.as_ref().is_some_and(AskedNodes::are_asked)
+            } else {
+                self.arguments.registry.is_none() && !is_of_other_log
             };
+            let mut needs = verifier.take_expected();
+            needs.retain(|_| may_learn);
+            needs.extend(self.arguments.registry.is_none().then_some(Need::Start));
             let pin = choice.pin.filter(|_| is_remembered);
-            let checked = self.context.check_source_expecting(place, pin, needs);
+            let checked = self.context.check_source_expecting(place, pin, &needs);
             let checked = checked.inspect_err(|failure| tell_once(failure.message()));
             opened = checked.map_err(Failure::into_inconclusive).and(opened);
         }
@@ -297,7 +301,7 @@ impl<'a> Trust<'a> {
             Err(failure) => Log::new(Err(failure), self.arguments.registry.is_some()),
         };
         if let Some(noted) = noted.filter(|_| log.failure().is_none()) {
-            noted.note(!log.is_replay());
+            noted.note(log.takes_questions());
         }
         if let Some(conflict) = log.conflict() {
             return Err(conflict.clone().into_inconclusive());

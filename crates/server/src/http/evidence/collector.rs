@@ -3,7 +3,7 @@
 //! It only guesses what the reader will look up. Anything that it leaves out costs a round trip, and changes no verdict.
 
 use std::{
-    collections::{BTreeMap, BTreeSet, HashSet, VecDeque},
+    collections::{BTreeSet, HashSet, VecDeque},
     sync::Arc,
 };
 
@@ -63,7 +63,6 @@ enum Step {
         subject: Digest,
         reached: Reached,
         after: Option<LeafIndex>,
-        is_long: bool,
     },
     Entry(LeafIndex),
     /// The things that decide whether the statement in an entry stands.
@@ -84,9 +83,8 @@ pub(super) struct Collector<N> {
     sends_tiles: bool,
     steps: VecDeque<Step>,
     planned: HashSet<Step>,
-    /// The length of each entry that was read.
-    lengths: BTreeMap<LeafIndex, usize>,
-    /// The bytes of entries that were read for a list, and sent for another or not at all.
+    sent: BTreeSet<LeafIndex>,
+    /// The bytes of entries that were read, and sent earlier or not at all.
     unsent_bytes: usize,
     costly: u32,
     response: Vec<u8>,
@@ -108,7 +106,7 @@ impl<N: HasEvidence> Collector<N> {
             sends_tiles: query.size.is_none() || !query.trees.is_empty(),
             steps: VecDeque::new(),
             planned: HashSet::new(),
-            lengths: BTreeMap::new(),
+            sent: BTreeSet::new(),
             unsent_bytes: 0,
             costly: 0,
             response: Vec::new(),
@@ -162,16 +160,17 @@ impl<N: HasEvidence> Collector<N> {
     pub(super) fn work(&mut self, turn: Turn, is_wanted: &dyn Fn() -> bool) -> Result<(), Problem> {
         while !self.is_done()
             && is_wanted()
-            && let Some(&step) = self.steps.front()
+            && (turn == Turn::Long || self.spent() <= SHORT_BYTES)
+            && let Some(step) = self.steps.pop_front()
         {
-            let is_long = matches!(step, Step::List { is_long: true, .. });
-            if turn == Turn::Short && (is_long || self.spent() > SHORT_BYTES) {
-                break;
-            }
-            self.steps.pop_front();
             match step {
                 Step::Proof(subject, reached) => self.add_proof(&subject, reached, is_wanted)?,
-                Step::List { subject, reached, after, .. } => self.add_list(&subject, reached, after)?,
+                Step::List { subject, reached, after } => {
+                    if !self.add_list(&subject, reached, after, turn)? {
+                        self.steps.push_front(step);
+                        break;
+                    }
+                }
                 Step::Entry(index) => self.add_entry(index).map(drop)?,
                 Step::Follow(index, reached) => self.follow(index, reached)?,
                 Step::Receipt(leaf) => self.add_receipt(&leaf)?,
@@ -183,6 +182,10 @@ impl<N: HasEvidence> Collector<N> {
 
     pub(super) fn is_done(&self) -> bool {
         self.steps.is_empty() || self.is_full() || self.costly >= MAX_COSTLY
+    }
+
+    pub(super) fn response(&self) -> &[u8] {
+        &self.response
     }
 
     pub(super) fn into_response(self) -> Vec<u8> {
@@ -257,40 +260,48 @@ impl<N: HasEvidence> Collector<N> {
         } else if let Some(index) = only.and_then(|index| LeafIndex::new(index).ok()) {
             self.plan([Step::Follow(index, reached)]);
         } else if proven.entries > 0 {
-            let is_long = proven.entries > 2 * FOLLOWED as u64;
-            self.plan([Step::List { subject: *subject, reached, after: None, is_long }]);
+            self.plan([Step::List { subject: *subject, reached, after: None }]);
         }
         Ok(())
     }
 
+    /// Adds a page of a list with its entries. Returns false if that takes a long turn.
     fn add_list(
         &mut self,
         subject: &Digest,
         reached: Reached,
         after: Option<LeafIndex>,
-    ) -> Result<(), Problem> {
+        turn: Turn,
+    ) -> Result<bool, Problem> {
         let path = list_path(subject, after.map(LeafIndex::value));
         let after = after.max(self.log.last_hidden());
         let search = Search { subject: Some(*subject), after, limit: LIST_PAGE, ..Search::default() };
-        let found = search_without(&self.log.reader, &search, &self.withheld, PAGE_BYTES).map_err(failed)?;
+        let max_bytes = if turn == Turn::Short { SHORT_BYTES } else { PAGE_BYTES };
+        let (found, read) =
+            search_without(&self.log.reader, &search, &self.withheld, max_bytes).map_err(failed)?;
+        if turn == Turn::Short && found.next.is_some() {
+            return Ok(false);
+        }
         self.add_json(&path, &found)?;
 
         let indexes = found.attestations.iter().filter_map(|hit| LeafIndex::new(hit.index).ok());
         let indexes: Vec<_> = indexes.filter(|index| self.size().contains(*index)).collect();
+        let mut sent = 0;
         for (place, index) in indexes.iter().copied().enumerate() {
             if place < FOLLOWED || place + FOLLOWED >= indexes.len() || self.held.contains(&index.value()) {
                 self.plan([Step::Follow(index, reached)]);
             }
-            if let Some(length) = self.lengths.get(&index) {
-                self.unsent_bytes += length;
-            } else if !self.is_full() {
-                self.add_entry(index)?;
+            if !self.sent.contains(&index) && !self.is_full() {
+                sent += self.add_entry(index)?.map_or(0, |entry| entry.len());
             }
         }
-        if let Some(last) = found.next.and_then(|last| LeafIndex::new(last).ok()) {
-            self.plan([Step::List { subject: *subject, reached, after: Some(last), is_long: true }]);
+        self.unsent_bytes += read.saturating_sub(sent);
+
+        let last = found.next.and_then(|last| LeafIndex::new(last).ok());
+        if let Some(last) = last.filter(|last| self.size().contains(*last)) {
+            self.plan([Step::List { subject: *subject, reached, after: Some(last) }]);
         }
-        Ok(())
+        Ok(true)
     }
 
     /// Adds an entry unless it has been added before, and returns it if this node serves it.
@@ -304,7 +315,7 @@ impl<N: HasEvidence> Collector<N> {
             self.unsent_bytes += entry.len();
             return Ok(None);
         }
-        if self.lengths.insert(index, entry.len()).is_none() {
+        if self.sent.insert(index) {
             let part = entry_part(&entry, &reader.inclusion_proof(index, size).map_err(failed)?);
             write_part(&mut self.response, &entry_path(index.value(), size.value()), &part);
         }

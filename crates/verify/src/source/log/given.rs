@@ -28,8 +28,8 @@ pub(crate) struct GivenLog {
     source: SharedSource,
     method: Method,
     last: Arc<Mutex<Option<Opened>>>,
-    /// True if the source has last proven the standing of keys, and so was asked and not replayed.
-    was_asked: Arc<AtomicBool>,
+    /// True if the last log [took questions](Log::takes_questions).
+    takes_questions: Arc<AtomicBool>,
 }
 
 struct Opened {
@@ -41,7 +41,7 @@ struct Opened {
 
 impl GivenLog {
     pub(super) fn new(source: SharedSource, method: Method) -> Self {
-        Self { source, method, last: Arc::default(), was_asked: Arc::default() }
+        Self { source, method, last: Arc::default(), takes_questions: Arc::default() }
     }
 
     /// Opens the log at its latest checkpoint.
@@ -52,13 +52,16 @@ impl GivenLog {
             Method::Replay => verifier.replay_shared(source),
             Method::AskOrReplay => {
                 // A source that turns out to be replayed must have learnt nothing about a file.
-                if !self.was_asked.load(Ordering::Relaxed) {
+                if !self.takes_questions.load(Ordering::Relaxed) {
                     verifier.expected.clear();
                 }
                 let log = verifier.ask_shared(source.clone());
-                let is_asked = log.proves_keys();
-                self.was_asked.store(is_asked, Ordering::Relaxed);
-                if is_asked || log.failure().is_some() { log } else { verifier.replay_shared(source) }
+                self.takes_questions.store(log.takes_questions(), Ordering::Relaxed);
+                if log.failure().is_some() || log.proves_keys() {
+                    log
+                } else {
+                    verifier.replay_shared(source)
+                }
             }
         }
     }

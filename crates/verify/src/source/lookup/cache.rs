@@ -57,14 +57,22 @@ impl Cache {
         slot.get()?.clone().ok()?
     }
 
-    pub(super) fn offers_evidence(&self) -> bool {
+    pub(crate) fn offers_evidence(&self) -> bool {
         !self.kept().lacks_evidence
+    }
+
+    /// Has the source asked singly from now on.
+    pub(crate) fn forgo_evidence(&self) {
+        self.kept().lacks_evidence = true;
     }
 
     /// Asks many questions at once. Fails only if the source is down, since any other can still answer them singly.
     pub(super) fn ask_for_evidence(&self, query: &EvidenceQuery) -> Result<(), Failure> {
         let response = self.source.ask(&query.path());
-        self.add_evidence(response.as_deref().unwrap_or_default());
+        match &response {
+            Ok(response) => self.add_evidence(response),
+            Err(_) => self.forgo_evidence(),
+        }
         match response {
             Err(failure @ Failure::Unreachable { .. }) => Err(failure),
             _ => Ok(()),
@@ -72,11 +80,10 @@ impl Cache {
     }
 
     /// Keeps the parts of a response as the answers for their paths, which are all checked where they are used.
-    /// Without any part, the source is asked singly from now on.
     pub(crate) fn add_evidence(&self, response: &[u8]) {
         let mut parts = parts(&response[..response.len().min(MAX_EVIDENCE_BYTES)]).take(MAX_PARTS).peekable();
         let mut kept = self.kept();
-        kept.lacks_evidence |= parts.peek().is_none();
+        kept.lacks_evidence |= parts.peek().is_none() && !response.is_empty();
         for (path, body) in parts {
             if !kept.answers.contains_key(path) {
                 let answer = Ok(Some(body.to_vec()));

@@ -3,7 +3,7 @@
 use std::time::{Duration, SystemTime};
 
 use jurat_api::evidence::{COUNCIL_PATH, EvidenceQuery, parts};
-use jurat_client::{Client, ClientError, Request};
+use jurat_client::{Client, ClientError, Line, Request};
 use jurat_council::CouncilHistory;
 use jurat_log::{Checkpoint, Note};
 use tokio::time::sleep;
@@ -33,11 +33,13 @@ pub(super) struct Head {
 }
 
 impl Offer {
-    /// Asks a node for its history and checkpoint, with the reader's first questions if it may learn them.
+    /// Asks a node for its history and checkpoint, with the reader's first questions if it may learn them. One that is
+    /// compared with others has little time for those.
     pub(super) async fn fetch(
         node: &Client,
         anchor: Option<&Anchor>,
         opening: Option<&EvidenceQuery>,
+        is_compared: bool,
     ) -> Result<Self, ClientError> {
         let Some(opening) = opening else { return Self::fetch_singly(node, anchor).await };
         let path = format!("/{}", opening.path());
@@ -50,12 +52,12 @@ impl Offer {
             Ok(Self { evidence: offer.evidence, ..Self::fetch_singly(node, anchor).await? })
         };
         let singly = async {
-            sleep(HEDGE).await;
+            sleep(Line::to(node.servers().preferred()).extend(HEDGE, 0)).await;
             Self::fetch_singly(node, anchor).await
         };
         tokio::select! {
             offer = Box::pin(together) => offer,
-            offer = Box::pin(singly) => offer,
+            offer = Box::pin(singly), if is_compared => offer,
         }
     }
 
@@ -85,6 +87,11 @@ impl Offer {
             offer.note = Note::parse(&node.send(Request::get("/checkpoint")).await?.body).ok().or(offer.note);
         }
         Ok(offer)
+    }
+
+    /// Returns whether the source has shown by its evidence that it is a node, if it was asked for any.
+    pub(super) fn has_evidence(&self) -> Option<bool> {
+        Some(parts(self.evidence.as_ref()?).next().is_some())
     }
 
     /// Returns true if the anchor accepts the checkpoint, once it has learnt the offered history.

@@ -58,6 +58,8 @@ struct Poll<'a> {
     anchor: Option<&'a Anchor>,
     /// The user's first node, with the questions that it gets.
     opening: Option<(usize, EvidenceQuery)>,
+    /// See [`Ranking::is_first_a_node`].
+    is_first_a_node: Option<bool>,
     requests: JoinSet<(usize, Result<Offer, ClientError>)>,
     /// The nodes that were asked, each with its answer once that has come.
     offers: BTreeMap<usize, Option<Result<Offer, ClientError>>>,
@@ -90,6 +92,7 @@ pub(super) async fn rank(
         location,
         client,
         anchor,
+        is_first_a_node: (own.len() + spares.len() > 1).then_some(false),
         opening: own.first().copied().zip(opening),
         requests: JoinSet::new(),
         offers: BTreeMap::new(),
@@ -125,14 +128,27 @@ impl Poll<'_> {
     /// Has nothing to compare, but saves a round trip if the caller needs both the history and the checkpoint.
     async fn of_only_node(mut self) -> Result<Ranking, Failure> {
         if self.anchor.and_then(Anchor::history).is_some() {
-            let offer = Offer::fetch(self.client, self.anchor, self.opening_at(0)).await?;
-            self.offers.insert(0, Some(Ok(offer)));
+            let offer = Offer::fetch(self.client, self.anchor, self.opening_at(0), false).await?;
+            self.note(0, Ok(offer));
             self.judge();
             self.await_remembered().await;
             self.await_preferred(self.last_change).await;
         }
         let only = self.candidate(0, 0, self.client, self.best());
-        Ok(Ranking { histories: self.offered_histories(), is_empty: self.is_empty(), ..Ranking::of(only) })
+        Ok(self.ranking_of(only))
+    }
+
+    fn ranking_of(&self, only: Candidate) -> Ranking {
+        // A node whose checkpoint was refused may have another log, and gets no further question.
+        if self.best().is_none() && !self.offers.is_empty() {
+            only.cache.forgo_evidence();
+        }
+        Ranking {
+            histories: self.offered_histories(),
+            is_empty: self.is_empty(),
+            is_first_a_node: self.is_first_a_node,
+            ..Ranking::of(only)
+        }
     }
 
     fn opening_at(&self, node: usize) -> Option<&EvidenceQuery> {
@@ -160,9 +176,10 @@ impl Poll<'_> {
             && target.is_some_and(|head| head.size > 0)
         {
             candidate.note.get_or_init(|| note.clone());
-            if let Some(evidence) = &offer.evidence {
-                candidate.cache.add_evidence(evidence);
-            }
+            candidate.cache.add_evidence(offer.evidence.as_deref().unwrap_or_default());
+        }
+        if offer.has_evidence() == Some(false) {
+            candidate.cache.forgo_evidence();
         }
         candidate
     }
@@ -199,7 +216,7 @@ impl Poll<'_> {
         self.offers.entry(node).or_default();
         self.requests.spawn(async move {
             sleep(delay).await;
-            (node, Offer::fetch(&client, anchor.as_ref(), opening.as_ref()).await)
+            (node, Offer::fetch(&client, anchor.as_ref(), opening.as_ref(), true).await)
         });
     }
 
@@ -272,9 +289,17 @@ impl Poll<'_> {
             None => next.await,
         };
         let (node, offer) = ended?.ok()?;
-        self.offers.insert(node, Some(offer));
+        self.note(node, offer);
         self.judge();
         Some(node)
+    }
+
+    fn note(&mut self, node: usize, offer: Result<Offer, ClientError>) {
+        if let Some(has_evidence) = offer.as_ref().ok().and_then(Offer::has_evidence) {
+            self.is_first_a_node = Some(has_evidence);
+            self.opening.take_if(|_| !has_evidence);
+        }
+        self.offers.insert(node, Some(offer));
     }
 
     /// Judges all offers again, since one node's history can show that another's signers have left the council.
@@ -323,11 +348,7 @@ impl Poll<'_> {
             }
             // The caller's own checks say best what is wrong with these nodes.
             let client = self.client.among(servers.select(0, &order[1..]));
-            return Ok(Ranking {
-                histories: self.offered_histories(),
-                is_empty: self.is_empty(),
-                ..Ranking::of(self.location.candidate(0, &client))
-            });
+            return Ok(self.ranking_of(self.location.candidate(0, &client)));
         };
 
         for node in &order {
@@ -361,6 +382,7 @@ impl Poll<'_> {
             size,
             histories: self.histories.clone(),
             is_empty: self.is_empty(),
+            is_first_a_node: self.is_first_a_node,
         })
     }
 }
