@@ -13,6 +13,7 @@ import { promisify } from "node:util";
 import { attest, fetchFederation, judge, readKey, withdrawAll } from "../js/src/index.js";
 import { Log } from "../js/test/log.js";
 import { freeAddress } from "../js/test/ports.js";
+import { isEvidence, retold } from "./evidence.js";
 
 const { JURAT_BIN, JURAT_PYTHON = "python3" } = process.env;
 const beside = (path) => fileURLToPath(new URL(path, import.meta.url));
@@ -38,9 +39,17 @@ async function front(route, change = (body) => body) {
     if (!node) return;
     if (node === REFUSE) return response.writeHead(403, { connection: "close" }).end('{"detail":"not today"}');
     if (node === DOWN) return response.writeHead(500, { connection: "close" }).end();
-    const answer = await get(node + url, { method, body: method === "POST" ? await buffer(request) : undefined });
-    const body = Buffer.from(await answer.arrayBuffer());
-    response.writeHead(answer.status, { connection: "close" }).end(change(body, url));
+    const sent = method === "POST" ? await buffer(request) : undefined;
+    async function forward(path) {
+      const answer = await get(node + path, { method, body: sent });
+      return { status: answer.status, body: Buffer.from(await answer.arrayBuffer()) };
+    }
+    async function respond(path, honest) {
+      const { status, body } = await honest();
+      return { status, body: change(body, path) };
+    }
+    const { status, body } = await (isEvidence(url) ? retold(url, forward, respond) : respond(url, () => forward(url)));
+    response.writeHead(status, { connection: "close" }).end(body);
   });
   servers.push(server);
   await once(server.listen(0, "127.0.0.1"), "listening");
@@ -144,15 +153,19 @@ for (const [language, client] of Object.entries(clients)) {
     assert.equal(await client("judge", "retracted", [bad.falseProofs, copy]), "unchecked");
   });
 
-  test(`${language}: only the chosen node learns of the file`, async () => {
-    const told = new Set();
-    const listening = (node, place) =>
-      front((path) => {
-        if (isQuestion(path)) told.add(place);
-        return node;
-      });
-    assert.equal(await client("judge", "kept", await Promise.all([copy, log.url, log.url].map(listening))), "trusted");
-    assert.deepEqual([...told], [1]);
+  test(`${language}: only the first node and the chosen one learn of the file`, async () => {
+    async function placesTold(nodes) {
+      const told = new Set();
+      const listening = (node, place) =>
+        front((path) => {
+          if (isQuestion(path)) told.add(place);
+          return node;
+        });
+      assert.equal(await client("judge", "kept", await Promise.all(nodes.map(listening))), "trusted");
+      return [...told];
+    }
+    assert.deepEqual(await placesTold([log.url, copy, log.url]), [0]);
+    assert.deepEqual(await placesTold([copy, copy, log.url, log.url]), [0, 2]);
   });
 }
 

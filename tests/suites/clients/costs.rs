@@ -19,7 +19,7 @@ use super::{
 use crate::first_use::typing_on_terminal;
 
 /// Load can split a wave or age a view, but never saves a request. So the best of a few runs counts.
-pub(super) const RUNS: u64 = 4;
+const RUNS: u64 = 4;
 
 impl Scene {
     /// Starts a meter for the user `metered`, which is more patient in each later run.
@@ -64,7 +64,11 @@ impl Scene {
 fn is_within(traffic: &Traffic, round_trips: u32) -> bool {
     let mut seen = BTreeSet::new();
     let mut reads = traffic.requests.iter().filter(|line| line.starts_with("GET"));
-    (1..=round_trips).contains(&traffic.round_trips) && reads.all(|line| seen.insert(line))
+    let is_within = (1..=round_trips).contains(&traffic.round_trips) && reads.all(|line| seen.insert(line));
+    if !is_within {
+        eprintln!("{traffic:#?}");
+    }
+    is_within
 }
 
 #[test]
@@ -73,6 +77,8 @@ fn commands_repeat_no_request_and_send_independent_ones_together() {
     fs::write(scene.dir.path().join("desk.pub"), &scene.run("desk", "vkey desk.key").success().stdout)
         .unwrap();
     scene.run("desk", "federation add-attestors desk.pub --key lab --key desk.key").success();
+    // A request to enrol stays beside its key, so `attest` asks whether it was submitted.
+    fs::write(scene.dir.path().join("desk.enrol"), "").unwrap();
     // The tree then has two levels of tiles.
     scene.log_all((0..600).map(|number| ("other".into(), number.to_string())));
 
@@ -84,13 +90,8 @@ fn commands_repeat_no_request_and_send_independent_ones_together() {
             "attest photo --caption better",
             "withdraw photo --reason staged",
         ];
-        scene.traffic(run, lines).iter().zip([2, 1, 2, 2]).all(|(traffic, most)| is_within(traffic, most))
+        scene.traffic(run, lines).iter().zip([2, 1, 3, 3]).all(|(traffic, most)| is_within(traffic, most))
     }));
-
-    scene.attest("desk", "famous").success();
-    scene.log_all((0..1000).map(|number| (format!("stranger-{number}"), "famous".into())));
-    let line = "verify famous --online --strict --federation fed:lab";
-    assert!((1..=RUNS).any(|run| is_within(&scene.traffic(run, [line])[0], 3)));
 
     for (name, files, bundles) in [("few", 20, 0), ("many", 100, 3)] {
         scene.folder(name, files);
@@ -103,6 +104,11 @@ fn commands_repeat_no_request_and_send_independent_ones_together() {
         assert!(traffic.bytes < files * 6000, "{traffic:#?}");
     }
 
+    scene.attest("desk", "famous").success();
+    scene.log_all((0..1000).map(|number| (format!("stranger-{number}"), "famous".into())));
+    let line = "verify famous --online --strict --federation fed:lab";
+    assert!((1..=RUNS).any(|run| is_within(&scene.traffic(run, [line])[0], 3)));
+
     assert!((1..=RUNS).any(|run| is_within_limits_on_a_terminal(&scene, run)));
 }
 
@@ -113,14 +119,14 @@ fn is_within_limits_on_a_terminal(scene: &Scene, run: u64) -> bool {
     [
         ("attest shown --caption first", 2, "receipt"),
         ("attest shown --caption better", 3, r#"readers now see: trusted, "better", which replaced "first""#),
-        ("withdraw shown --reason staged", 3, r#"readers now see: withdrawn, "staged""#),
+        ("withdraw shown --reason staged", 4, r#"readers now see: withdrawn, "staged""#),
     ]
     .into_iter()
     .all(|(line, round_trips, words)| {
         scene.log_all((0..256).map(|number| ("other".into(), format!("{run} {line} {number}"))));
         let Some(shown) = typing_on_terminal(&scene.command("metered", line), "y") else { return true };
         assert!(shown.success().stdout.contains(words), "{shown:?}");
-        meter.take().round_trips <= round_trips
+        is_within(&meter.take(), round_trips)
     })
 }
 
@@ -142,10 +148,15 @@ fn scattered_files_cost_no_bundles_and_hidden_text_stays_hidden() {
         "attest -r archive --caption words",
         "pack archive -o whole.zip",
     ] {
-        // Each view reads two bundles before it asks for the list, and load can age a view.
         let [traffic] = scene.traffic(0, [line]);
-        assert!(count(&traffic, "/tile/entries/") <= 2 * count(&traffic, "/redactions"), "{traffic:#?}");
-        assert!(count(&traffic, "/redactions") > 0, "{traffic:#?}");
+        assert_eq!(count(&traffic, "/tile/entries/") + count(&traffic, "/redactions"), 0, "{traffic:#?}");
+
+        // A node without the route for evidence is asked for its list, after two bundles in each view.
+        let front = Front::start(scene.http(FOUNDER), Conduct::Lacking(&["/evidence"]));
+        scene.pin("singly", &[&front.url]);
+        scene.run("singly", &line.replace("whole.zip", "singly.zip")).success();
+        let [bundles, lists] = ["/tile/entries/", "/redactions"].map(|part| front.count(part));
+        assert!(lists > 0 && bundles <= 2 * lists, "{line}: {bundles} bundles, {lists} lists");
     }
     let [alone] = scene.traffic(0, ["verify archive/0 --online"]);
     assert_eq!(count(&alone, "/redactions"), 0);

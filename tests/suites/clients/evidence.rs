@@ -4,20 +4,23 @@ use std::fs;
 
 use jurat_api::evidence::{EvidenceQuery, parts, write_part};
 use jurat_attest::{Council, Digest, Signer};
-use jurat_tests::until_true;
+use jurat_log::STATEMENT_PAYLOAD_TYPE;
+use jurat_tests::{Attestor, until_true};
 use jurat_verify::{Location, Outcome, Verifier};
+use serde_json::json;
 
-use super::{COPY, Conduct, FOUNDER, Front, Scene, costs::RUNS};
+use super::{COPY, Conduct, FOUNDER, Front, Scene};
 
-/// The outcomes of `kept`, `retracted` and `early` in [`with_history`].
-const OUTCOMES: [(&str, &str); 3] = [("kept", "trusted"), ("retracted", "trusted"), ("early", "withdrawn")];
+/// The outcomes of the files in [`with_history`].
+const OUTCOMES: [(&str, &str); 3] = [("kept", "trusted"), ("corrected", "trusted"), ("early", "withdrawn")];
 
-/// Returns a scene in which `retracted` is corrected, and the tree has two levels of tiles.
+/// Returns a scene in which `corrected` has a second caption, and the tree has two levels of tiles.
 fn with_history() -> Scene {
     let scene = Scene::new();
-    scene.run("desk", "attest retracted --caption first").success();
+    fs::write(scene.dir.path().join("corrected"), "corrected").unwrap();
+    scene.run("desk", "attest corrected --caption first").success();
     scene.log_all((0..600).map(|number| ("other".into(), number.to_string())));
-    scene.run("desk", "attest retracted --caption better").success();
+    scene.run("desk", "attest corrected --caption better -o elsewhere.jurat").success();
     scene
 }
 
@@ -34,15 +37,16 @@ fn a_verdict_takes_one_request_with_or_without_a_receipt() {
         assert_eq!(meter.take().requests.len(), 1, "{file}");
 
         fs::write(scene.dir.path().join("bare"), file).unwrap();
-        scene.assert_outcomes("metered", "bare --online", &[outcome]);
+        let lines = scene.run("metered", "verify bare --online --json").json_lines();
+        assert_eq!(lines.last().unwrap()["outcome"], outcome);
         assert_eq!(meter.take().requests.len(), 1, "{file} without a receipt");
     }
 
     let key = *Signer::open(scene.dir.path().join("desk.key")).unwrap().vkey().unwrap().key();
     let history = Council::unpinned(&scene.url(FOUNDER)).unwrap().history().unwrap();
     let verifier = Verifier::new(history.into()).trust(&key).with_log(Location::new(&meter.url).unwrap());
-    // The first call finds out that the source is a node.
-    for (file, outcome, requests) in [("kept", Outcome::Trusted, 2), ("early", Outcome::Withdrawn, 1)] {
+    // The first call finds out that the source is a node, before it asks for the proofs and a tile.
+    for (file, outcome, requests) in [("kept", Outcome::Trusted, 3), ("early", Outcome::Withdrawn, 1)] {
         assert_eq!(verifier.verify_path(scene.dir.path().join(file)).unwrap().outcome(), outcome);
         assert_eq!(meter.take().requests.len(), requests, "{file}");
     }
@@ -72,11 +76,29 @@ fn a_source_that_is_replayed_learns_no_digest() {
         scene.assert_outcomes("reader", &format!("early --registry {}", copy.url), &["withdrawn"]);
     }
 
+    // The node is ahead, and answers the questions.
+    let stale = Front::start(scene.http(COPY), Conduct::Lacking(&["evidence", "subjects", "attestations"]));
+    scene.attest("desk", "late").success();
+    scene.pin("both", &[&stale.url, &scene.url(FOUNDER)]);
+    for _ in 0..2 {
+        scene.assert_outcomes("both", "kept --online", &["trusted"]);
+    }
+
     let history = Council::unpinned(&copy.url).unwrap().history().unwrap();
     let verifier = Verifier::new(history.into()).with_log(Location::new(&copy.url).unwrap());
     assert_eq!(verifier.verify_path(scene.dir.path().join("early")).unwrap().outcome(), Outcome::Withdrawn);
-    let questions = copy.questions().concat();
+    let questions = [copy.questions(), stale.questions()].concat().concat();
     assert!(!questions.contains(&digest("kept")) && !questions.contains(&digest("early")), "{questions}");
+}
+
+#[test]
+fn the_node_of_another_pinned_log_learns_no_digest() {
+    let [scene, other] = [(); 2].map(|()| Scene::new());
+    let front = Front::start(other.http(FOUNDER), Conduct::Honest);
+    let network = Council::unpinned(&front.url).unwrap().history().unwrap().genesis().network();
+    scene.run("desk", &format!("use {} --network {network}", front.url)).success();
+    assert_eq!(scene.run("desk", &format!("verify kept --node {}", front.url)).code, Some(3));
+    assert!(!front.questions().concat().contains(&digest("kept")), "{:?}", front.questions());
 }
 
 #[test]
@@ -138,7 +160,7 @@ fn whatever_is_missing_is_fetched_singly() {
         for (file, outcome) in OUTCOMES {
             scene.assert_outcomes(&user, &format!("{file} --online"), &[outcome]);
         }
-        scene.assert_outcomes(&user, "kept retracted early --online", &OUTCOMES.map(|it| it.1));
+        scene.assert_outcomes(&user, "kept corrected early --online", &OUTCOMES.map(|it| it.1));
     }
 }
 
@@ -195,7 +217,8 @@ fn each_part_is_the_response_for_its_path_and_hidden_entries_have_none() {
         assert_eq!(node.get(&format!("/{path}")).unwrap().body, body, "{path}");
     }
 
-    let index = scene.run("desk", "verify retracted --json").json()["index"].as_u64().unwrap();
+    let found = scene.run("desk", "verify corrected --receipt elsewhere.jurat --offline --json");
+    let index = found.json()["index"].as_u64().unwrap();
     let has = |response: &[u8], text: &str| {
         parts(response)
             .filter(|(path, body)| path.contains(text) || String::from_utf8_lossy(body).contains(text))
@@ -237,6 +260,40 @@ fn requests_and_responses_have_limits() {
 }
 
 #[test]
+fn withheld_entries_count_towards_the_limit_of_a_response() {
+    const ENTRIES: u64 = 40;
+    let scene = Scene::new();
+    let node = scene.http(FOUNDER);
+    let subjects = Vec::from_iter((0..64).map(|number| digest(&number.to_string())));
+    let named = Vec::from_iter(subjects.iter().map(|it| json!({ "digest": { "sha256": it } })));
+    for number in 0..ENTRIES {
+        let statement = json!({
+            "_type": "https://in-toto.io/Statement/v1",
+            "subject": named,
+            "predicateType": format!("urn:example:{number}"),
+            "predicate": { "text": "a".repeat(50_000) },
+        });
+        let signed = Attestor::named("eve").sign(STATEMENT_PAYLOAD_TYPE, statement.to_string().as_bytes());
+        let logged = node.post(
+            "/api/v1/attestations?wait=receipt",
+            "application/json",
+            signed.to_envelope().as_bytes(),
+        );
+        scene
+            .run("desk", &format!("log withhold lab {} --reason spam", logged.unwrap().json()["index"]))
+            .success();
+    }
+
+    // Each page reads over a megabyte, and sends almost nothing.
+    until_true("the withholding", || {
+        let response = node.get(&format!("/api/v1/evidence?subjects={}", subjects.join(","))).unwrap().body;
+        let count = |kind: &str| parts(&response).filter(|(path, _)| path.contains(kind)).count();
+        assert!(count("attestations?") <= 3);
+        count("entry/") == 0
+    });
+}
+
+#[test]
 fn a_folder_of_any_size_is_asked_about_in_parts() {
     const FILES: usize = 10_050;
     let scene = Scene::new();
@@ -251,13 +308,12 @@ fn a_folder_of_any_size_is_asked_about_in_parts() {
 }
 
 #[test]
-fn many_files_take_a_few_round_trips() {
+fn many_files_take_a_few_requests() {
     let scene = Scene::new();
     scene.folder("archive", 300);
     scene.run("desk", "attest -r archive").success();
     scene.log_all((0..300).map(|number| ("other".into(), number.to_string())));
-    assert!((1..=RUNS).any(|run| {
-        let [verify, pack] = scene.traffic(run, ["verify -r archive", &format!("pack archive -o {run}.zip")]);
-        verify.round_trips <= 2 && pack.round_trips <= 4
-    }));
+    for traffic in scene.traffic(0, ["verify -r archive", "pack archive -o archive.zip"]) {
+        assert!(traffic.requests.len() < 30, "{traffic:#?}");
+    }
 }
