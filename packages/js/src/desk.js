@@ -21,7 +21,7 @@ import { isBrowser, unusable } from "./source.js";
 /** @import { Hidden } from "./gaps.js" */
 /** @import * as api from "./index.js" */
 /** @import { Ruling } from "./inquiry.js" */
-/** @import { Lookup, Search } from "./lookup.js" */
+/** @import { Lookup } from "./lookup.js" */
 /** @import { Nodes } from "./nodes.js" */
 /**
  * @typedef {object} Past What the log has about one file.
@@ -33,7 +33,6 @@ import { isBrowser, unusable } from "./source.js";
  * @property {string} [gap] Why a statement of the author may be missing.
  * @property {number} [withheld] A withheld entry that is a stranger's, by the node's word.
  * @property {number} [entries] The number of entries about the file, if all that matter were read, with their fates.
- * @property {{ node: string, search: Search }} [absence] The proof that there is no entry about the file.
  * @property {Hidden[]} [hidden] The author's entries that are erased or withheld.
  * @property {boolean} [isPruned] Whether the node has pruned entries about the file, which may be anybody's.
  */
@@ -210,13 +209,6 @@ export class Desk {
     this.nodes.expected = this.wantsAbout(digests);
   }
 
-  /** Returns the latest proof of absence, if one node has proven that for each file that was looked up. */
-  absence() {
-    const all = Array.from(this.pasts.values(), ({ absence }) => absence);
-    const last = all[all.length - 1];
-    return all.every((one) => one && one.node === last?.node) ? last : undefined;
-  }
-
   /** Whether any node serves look-ups, or would but for an outage. */
   offersLookups() {
     this.offers ??= this.nodes.ask(offersLookups, (offers) => (offers ? FINAL : OPEN));
@@ -307,8 +299,7 @@ export class Desk {
       const staleness = search ? stalenessOf(lookup, search, claims.length > 0) : undefined;
       if (!search || search.proven.entries === 0) {
         if (staleness) throw unusable(staleness);
-        const absence = search ? { node: lookup.source.url, search } : undefined;
-        return { found: { statements: [], entries: 0, absence } };
+        return { found: { statements: [], entries: 0 } };
       }
 
       const standing = await provenStanding(search, publicKey(vkey));

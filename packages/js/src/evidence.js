@@ -18,6 +18,8 @@ const MAX_TREES = 32;
 const TILE_WIDTH = 256n;
 const LINE_FEED = 10;
 const MAX_HEADER_BYTES = 256;
+/** An honest response has fewer parts, since it ends at 2 MiB. Each takes memory beyond its bytes. */
+const MAX_PARTS = 8192;
 
 /** The wants of one request. */
 export class Query {
@@ -63,7 +65,7 @@ export function queriesFor(wants) {
 
 /** Yields the paths and bodies in a response, up to the first malformed part. @param {Uint8Array} response @returns {Generator<[string, Uint8Array]>} */
 export function* partsIn(response) {
-  for (let rest = response; ;) {
+  for (let rest = response, count = 0; count < MAX_PARTS; count += 1) {
     const start = rest.subarray(0, MAX_HEADER_BYTES).indexOf(LINE_FEED) + 1;
     const [, length, path] = /^(\d+) (\S+)\n$/.exec(toOctets(rest.subarray(0, start))) ?? [];
     const end = start + Number(length);

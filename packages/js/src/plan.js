@@ -15,7 +15,6 @@ import {
   refuseWithdrawnManifests,
   unreached,
 } from "./correction.js";
-import { Debut } from "./debut.js";
 import { Failure, refusalIn } from "./failure.js";
 import { isRenamed, nameHashIn } from "./file-name.js";
 import { MANIFEST_TYPE } from "./manifest.js";
@@ -184,13 +183,7 @@ export async function carryOut(plans, { type }, writer) {
   const { nodes } = writer;
   /** @param {Plan} plan */
   const submissionOf = ({ submission }) => submission;
-  const absence = plans.length === 1 ? plans[0].desk?.absence() : undefined;
-  const debut = absence && new Debut(absence, idOf(plans[0]));
-  await submit(plans.map(submissionOf), nodes, debut?.ask);
-  if (debut?.stands(plans[0].submission)) {
-    plans[0].status = "stands";
-    return;
-  }
+  await submit(plans.map(submissionOf), nodes);
 
   // A liar would get a statement that binds no name, and could log the refused one after the other is withdrawn.
   if (nodes.trust.anchor().history?.beganWithoutFreeText) {

@@ -20,7 +20,6 @@ import { takingTurns } from "./turns.js";
  * @property {string} envelope
  * @property {Uint8Array} leaf
  * @property {Confirmation} [confirmation]
- * @property {string} [confirmedBy] The URL of the node that has sent the receipt.
  * @property {Failure} [failure]
  * @property {number} unsettled The number of requests with it that have not ended in a refusal.
  */
@@ -46,15 +45,11 @@ export const isAboutEntry = (failure) => failure instanceof Refusal || failure.r
  * Gives each a confirmation or a failure. The next node gets only those that are left.
  * @param {Submission[]} submissions
  * @param {WriterNodes} nodes
- * @param {(lookup: Lookup) => Promise<unknown>} [meanwhile] A look-up that shares the round trip, and doesn't throw.
  */
-export async function submit(submissions, nodes, meanwhile) {
+export async function submit(submissions, nodes) {
   if (submissions.length === 0) return;
   try {
-    await nodes.ask(async (lookup) => {
-      const sent = new Sender(lookup, nodes).sendAll(submissions);
-      await Promise.all([sent, meanwhile?.(lookup)]);
-    });
+    await nodes.ask((lookup) => new Sender(lookup, nodes).sendAll(submissions));
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
     for (const submission of submissions) submission.failure ??= error;
@@ -122,7 +117,6 @@ class Sender {
       const problem = fieldsOf(line.error);
       if (typeof problem.status === "number") throw failureFor(problem.status, retryAfter, problem, REFUSED);
       submission.confirmation = await this.confirm(submission, textOf(line.receipt));
-      submission.confirmedBy = this.lookup.source.url;
     } catch (error) {
       if (!(error instanceof Failure)) throw error;
       this.failures.set(submission, error);

@@ -123,8 +123,8 @@ describe("round trips", { skip }, () => {
   /** The files, each with its first receipt and its outcome. */
   const files = {};
 
-  test("a first statement takes two, and a correction or a withdrawal three", async (t) => {
-    const first = await within(t, [2, 3], () => attest("plain", key, url, anchor, { caption: "first" }));
+  test("a statement, a correction or a withdrawal takes three", async (t) => {
+    const first = await within(t, [3, 3], () => attest("plain", key, url, anchor, { caption: "first" }));
     assert.equal(first.status, "stands");
     files.plain = [first.receipt, "first"];
 
@@ -210,7 +210,8 @@ describe("round trips", { skip }, () => {
     const missed = await attest("missed", key, url, anchor);
     await withdraw(missed.receipt, "staged", key, url, anchor);
     const lagging = await log.proxy(t, /checkpoint/, () => old);
-    t.mock.method(Date, "now", () => Date.parse(missed.verdict.no_later_than) + 1);
+    // By a slow clock, the old receipt looks new.
+    t.mock.method(Date, "now", () => Date.parse(missed.verdict.no_later_than) - 5000);
     assert.equal((await attest("missed", key, lagging, anchor)).status, "unknown");
   });
 

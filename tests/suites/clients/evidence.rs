@@ -67,6 +67,25 @@ fn only_the_first_node_gets_the_digest_unless_it_lags() {
 }
 
 #[test]
+fn a_node_without_the_route_keeps_the_questions() {
+    let scene = Scene::new();
+    let refusals = [
+        "404 -\r\n\r\n{\"title\":\"no such path\",\"detail\":\"-\",\"status\":404}",
+        "503 -\r\nRetry-After: 1\r\n\r\n",
+    ];
+    for refusal in refusals {
+        let first = Front::start(scene.http(FOUNDER), Conduct::Responding("/evidence", refusal));
+        let second = Front::start(scene.http(FOUNDER), Conduct::Honest);
+        scene.pin("reader", &[&first.url, &second.url]);
+        let before = first.count("/evidence");
+        scene.assert_outcomes("reader", "kept early --online", &["trusted", "withdrawn"]);
+        scene.run("reader", &format!("pack kept -o {}.zip", &refusal[..3])).success();
+        assert_eq!(first.count("/evidence") - before, 2);
+        assert_eq!(second.questions(), [""; 0]);
+    }
+}
+
+#[test]
 fn a_source_that_is_replayed_learns_no_digest() {
     let scene = Scene::new();
     let copy = Front::start(scene.http(FOUNDER), Conduct::Lacking(&["evidence", "subjects", "attestations"]));

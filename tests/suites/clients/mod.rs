@@ -238,7 +238,7 @@ fn only_the_chosen_node_learns_of_a_folder(scene: &Scene) {
         behind
             .questions()
             .iter()
-            .all(|path| path.starts_with("/api/v1/evidence?") && !path.contains("subjects"))
+            .all(|path| path.starts_with("/api/v1/evidence") && !path.contains("subjects"))
     );
 }
 

@@ -287,6 +287,10 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     let result = if arguments.print_dsse {
         print_envelopes(context, arguments, &printer, output)
     } else {
+        if arguments.writes_manifests() {
+            // A node of another log must leave no manifest behind.
+            context.check_nodes()?;
+        }
         let council = arguments.council(context, anchor)?;
         submit(context, arguments, &council, &printer, output)
     };

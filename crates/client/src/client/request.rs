@@ -15,6 +15,8 @@ pub struct Request<'a> {
     pub(super) body: Option<(&'a str, Bytes)>,
     /// True if the time limit starts anew whenever the answer makes progress.
     pub(super) is_patient: bool,
+    /// True if any response ends the request.
+    is_optional: bool,
     /// Tells whether a successful answer leaves nothing to ask other nodes for.
     pub(super) is_complete: &'a (dyn Fn(&[u8]) -> bool + Sync),
 }
@@ -22,7 +24,7 @@ pub struct Request<'a> {
 impl<'a> Request<'a> {
     /// A GET request for a path, such as `/status`.
     pub fn get(path: &'a str) -> Self {
-        Self { path, body: None, is_patient: false, is_complete: &|_| true }
+        Self { path, body: None, is_patient: false, is_optional: false, is_complete: &|_| true }
     }
 
     /// A POST request.
@@ -35,6 +37,11 @@ impl<'a> Request<'a> {
     /// The time limit covers sending and waiting. It starts anew when the response begins, and with every 64 KiB of it.
     pub fn until(self, is_complete: &'a (dyn Fn(&[u8]) -> bool + Sync)) -> Self {
         Self { is_patient: true, is_complete, ..self }
+    }
+
+    /// Marks a request that others can replace. After a refusal, it is neither repeated nor sent to another node.
+    pub fn optional(self) -> Self {
+        Self { is_optional: true, ..self }
     }
 
     pub(super) fn to(&self, node: &str) -> Result<hyper::Request<Full<Bytes>>, ClientError> {
@@ -51,7 +58,9 @@ impl<'a> Request<'a> {
 
     /// Corrects the step that the status of an answer calls for.
     pub(super) fn next(&self, answer: &Answer, by_status: Next) -> Next {
-        if by_status == Next::Done && answer.is_foreign(self.path) {
+        if self.is_optional {
+            Next::Done
+        } else if by_status == Next::Done && answer.is_foreign(self.path) {
             Next::Down
         } else if answer.status.is_success() && !(self.is_complete)(&answer.body) {
             Next::Elsewhere

@@ -12,8 +12,9 @@ use std::{
     time::{Duration, Instant},
 };
 
+use jurat_api::evidence::EvidenceQuery;
 use jurat_client::{
-    Client, Request, Servers,
+    Client, ClientError, Request, Servers,
     download::{self, DownloadError, Getter},
     outgoing::{Outgoing, OutgoingConfig},
 };
@@ -265,8 +266,12 @@ impl Source for Location {
 
     fn ask(&self, path: &str) -> Result<Vec<u8>, Failure> {
         let client = self.client()?.clone();
+        let is_optional = path.starts_with(EvidenceQuery::PATH);
         let path = format!("/{path}");
-        self.request(async move { Ok(client.get(&path).await?.into()) })
+        self.request(async move {
+            let request = if is_optional { Request::get(&path).optional() } else { Request::get(&path) };
+            Ok(client.send(request).await?.success().map_err(ClientError::from)?.into())
+        })
     }
 
     fn polled_view(&self, anchor: Option<&Anchor>, needs: &[Need]) -> Option<Result<View, Failure>> {

@@ -27,7 +27,6 @@ from ._known import Known, newest_first
 from ._last_word import captioned
 from ._lookup import NO_SUBJECT, Listing, Lookup, Search
 from ._nodes import Grade, Nodes
-from ._parts import proof_path
 from ._records import subject_of_key
 from ._source import unusable
 from ._text import Failure
@@ -209,24 +208,6 @@ class Desk:
 
         return self.nodes.ask(count)
 
-    def size_without(self, id: str) -> int | None:
-        """The size of the log, if the evidence at hand proves that a statement had no withdrawal by then."""
-
-        def size(lookup: Lookup) -> int | None:
-            parts = lookup.source.kept.parts
-            if not parts or not parts.get(proof_path(id, parts.size)):
-                return None
-            search = Search(lookup, id)
-            is_current = not search.setback and not staleness_of(search, has_receipts=False)
-            is_whole = all(each.entries is not None and each.log_size == parts.size for each in self._pasts.values())
-            is_absent = search.proven.entries == 0 and parts.size >= lookup.target
-            return parts.size if is_current and is_whole and is_absent else None
-
-        try:
-            return self.nodes.ask(size)
-        except Failure:
-            return None
-
     def entries_before(self, sha256: str, id: str, index: int) -> int:
         """The number of a file's entries that are known to precede a statement, and each copy of it."""
         past = self._pasts.get(sha256, Past())
@@ -282,7 +263,7 @@ class Desk:
         if not search or search.proven.entries == 0:
             if staleness:
                 raise unusable(staleness)
-            return Glimpse(Past(entries=0, log_size=search.checkpoint.size if search else 0))
+            return Glimpse(Past(entries=0))
         standing = search.proven_standing(self._key)
 
         federations = [standing.federation.id] if standing and standing.federation else []

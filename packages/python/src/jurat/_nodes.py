@@ -1,7 +1,6 @@
 """The nodes and published copies that are asked. The next one answers if one is silent, behind or unproven."""
 
 import contextlib
-import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Generic, TypeVar
@@ -82,7 +81,6 @@ class Nodes:
         spares = [url for url in _distinct(spares) if url not in own and not goes_around(own[0], url)]
 
         # The time before the first request, in Unix milliseconds.
-        self.began = time.time_ns() // 1_000_000
         # Whether the last question has met an outage at its best source, or found none at all.
         self.is_down = False
         self._responses = responses or Responses()

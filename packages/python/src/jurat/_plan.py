@@ -25,19 +25,17 @@ from ._correction import (
 from ._desk import Desk, Past, needs_of_writer
 from ._evidence import Need
 from ._file_name import digest_of, is_renamed, name_hash_in
-from ._identity import public_key
 from ._intent import Intent
 from ._known import Known
 from ._manifest import MANIFEST_TYPE
 from ._nature import PLAIN_TYPE
 from ._revision import Draft, Reviser, pasts_of_originals, without_other_photos, without_withdrawn_corrections
 from ._source import Refusal
-from ._statement import parse_attestation, signed_message, subject_of_withdrawal, withdrawal_subject
 from ._submission import Confirmation, Submission, submit
 from ._text import Failure
 from ._undecided import lasting_doubt, refuse_undecided, undecided_against
 from ._withdrawal import WITHDRAWAL_TYPE
-from ._writer import PAYLOAD_TYPE, Status, id_of, payload_of, sign, sign_statement
+from ._writer import Status, id_of, payload_of, sign, sign_statement
 from ._writer_nodes import WriterNodes
 
 # The title of the refusal by which a log takes only digests from a key.
@@ -52,19 +50,6 @@ STATUS_WARNINGS: dict[Status, str] = {
 }
 
 
-@dataclass(frozen=True)
-class _Unlogged:
-    """The look-ups have proven that a log of some size had neither a statement nor its withdrawal."""
-
-    size: int
-    millis: int
-    """The time at which they began, by this computer's clock."""
-
-    def is_logged_by_this_call(self, logged: Confirmation) -> bool:
-        """A node may lag. The statement can then be beyond that size, and yet be an earlier call's and withdrawn."""
-        return logged.index >= self.size and (logged.batch_time or 0) >= self.millis
-
-
 @dataclass(kw_only=True)
 class Plan:
     candidate: Candidate
@@ -77,7 +62,6 @@ class Plan:
     desk: Desk | None = None
     """Set if the statement may be a repeated one, whose status the log has to tell."""
     status: Status | None = None
-    unlogged: _Unlogged | None = None
 
 
 def needs_of_plan(candidate: Candidate, intent: Intent) -> list[Need]:
@@ -91,9 +75,6 @@ def needs_of_plan(candidate: Candidate, intent: Intent) -> list[Need]:
         digests = [candidate.sha256] if candidate.is_published and not intent.vouch_again else []
     else:
         digests = list(map(digest_of, candidate.subjects)) if _vouches(intent) else []
-        # Most statements are signed as they were given.
-        payload = payload_of(list(candidate.subjects), intent.key, intent.type, intent.words)
-        digests.append(subject_of_withdrawal(public_key(intent.key.vkey), signed_message(PAYLOAD_TYPE, payload)))
     return needs_of_writer(intent.key.vkey, digests)
 
 
@@ -196,11 +177,6 @@ def _public_plan(candidate: Candidate, intent: Intent, desk: Desk) -> tuple[Plan
         has_only_name_hash=not photo and not words and name_hash_in(subjects[0].get("annotations")) is not None,
         desk=desk,
     )
-    id = withdrawal_subject(parse_attestation(plan.submission.envelope))
-    # A copy under another name is the same statement. Nothing corrects a finding, so its file's past doesn't matter.
-    is_new = all(each.id != id for each in past.statements) if vouches else "finding" in words
-    if is_new and (size := desk.size_without(id)):
-        plan.unlogged = _Unlogged(size, desk.nodes.began)
     return plan, lasting_doubt(words.get("caption"), of_files[0], desk) if is_repeated else None
 
 
@@ -213,16 +189,11 @@ def carry_out(plans: Sequence[Plan], intent: Intent, nodes: WriterNodes) -> None
         refused = [plan for plan in plans if plan.has_only_name_hash and _has_free_text(plan.submission)]
         for plan in refused:
             plan.submission = sign(plan.sha256, None, intent.key, intent.type, {})
-            plan.unlogged = None
         submit([plan.submission for plan in refused], nodes)
 
-    logged = []
-    for plan in plans:
-        if plan.desk and (done := plan.submission.confirmation):
-            if plan.unlogged and plan.unlogged.is_logged_by_this_call(done):
-                plan.status = "stands"
-            else:
-                logged.append((plan, plan.desk, id_of(done.receipt)))
+    logged = [
+        (plan, plan.desk, id_of(done.receipt)) for plan in plans if plan.desk and (done := plan.submission.confirmation)
+    ]
     nodes.prefetch(needs_of_writer(intent.key.vkey, (each for plan, _, id in logged for each in (plan.sha256, id))))
     is_down = False
     for plan, desk, id in logged:

@@ -94,12 +94,8 @@ def _entry(attestor: Vkey, signature: bytes, payload_type: str, payload: bytes) 
 
 
 def withdrawal_subject(attestation: Attestation) -> str:
-    return subject_of_withdrawal(attestation.attestor.key, attestation.signed_message())
-
-
-def subject_of_withdrawal(key: bytes, message: bytes) -> str:
     """The key's name is left out, so that a copy under another name is withdrawn too."""
-    return sha256(b"jurat/v1/withdrawal\n", key, sha256(message)).hex()
+    return sha256(b"jurat/v1/withdrawal\n", attestation.attestor.key, sha256(attestation.signed_message())).hex()
 
 
 @functools.lru_cache(maxsize=RECENT_ENVELOPES)

@@ -32,8 +32,6 @@ class Confirmation:
     receipt: bytes
     index: int
     no_later_than: str | None
-    batch_time: int | None
-    """That of the receipt's checkpoint, in Unix milliseconds."""
 
 
 @dataclass(eq=False)
@@ -131,8 +129,7 @@ def _confirm(
     receipt = read_receipt(data)
     if receipt.extra != submission.envelope:
         raise unusable("the node sent another entry's receipt")
-    checkpoint = parse_checkpoint(receipt.note.text)
-    lookup.check_leads_to_present(checkpoint)
+    lookup.check_leads_to_present(parse_checkpoint(receipt.note.text))
     try:
         no_later_than = _date_of(receipt, submission.leaf, nodes)
     except Failure as failure:
@@ -140,7 +137,7 @@ def _confirm(
             raise
         nodes.check_log(lookup.source)
         no_later_than = _date_of(receipt, submission.leaf, nodes)
-    submission.confirmation = Confirmation(data, receipt.index, no_later_than, checkpoint.batch_time)
+    submission.confirmation = Confirmation(data, receipt.index, no_later_than)
 
 
 def _date_of(receipt: Receipt, leaf: bytes, nodes: WriterNodes) -> str | None:

@@ -44,7 +44,9 @@ impl Offer {
         let Some(opening) = opening else { return Self::fetch_singly(node, anchor).await };
         let path = format!("/{}", opening.path());
         let together = async {
-            let offer = Self::in_evidence(node.get(&path).await.unwrap_or_default().into(), opening, anchor);
+            let answer = node.send(Request::get(&path).optional()).await;
+            let evidence = answer.ok().and_then(|answer| answer.success().ok()).unwrap_or_default();
+            let offer = Self::in_evidence(evidence.into(), opening, anchor);
             if offer.is_accepted(anchor) {
                 return Ok(offer);
             }
