@@ -40,7 +40,7 @@ pub(crate) use self::{
     dead::Fresh,
     room::{Sent, retain_named, retain_writable},
 };
-use crate::{Failure, council::CheckedLog, naming, standing::digests_in};
+use crate::{Failure, council::CheckedLog, naming};
 
 /// The place for the receipt of a file.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -53,6 +53,8 @@ pub(crate) struct Place {
     /// The file's content, if its statement is about other files too.
     content: Option<Digest>,
     statements: Vec<(u64, Attestation)>,
+    /// The contents for which those vouch.
+    vouched: Vec<Digest>,
 }
 
 /// A receipt that was written.
@@ -85,12 +87,20 @@ impl Place {
             is_vacant: false,
             content: None,
             statements: Vec::new(),
+            vouched: Vec::new(),
         }
     }
 
     /// Returns a place that the user named.
     pub(crate) fn named(path: &Path) -> Self {
-        Self { first: path.into(), is_named: true, is_vacant: false, content: None, statements: Vec::new() }
+        Self {
+            first: path.into(),
+            is_named: true,
+            is_vacant: false,
+            content: None,
+            statements: Vec::new(),
+            vouched: Vec::new(),
+        }
     }
 
     /// Returns the place for another file in the same directory. One that the user named has none.
@@ -116,7 +126,12 @@ impl Place {
         let known = |path: PathBuf| entry_at(&path).filter(|(_, known)| known.attestor() == attestor);
         let mut found: Vec<_> = self.usual_paths(attestor).into_iter().filter_map(known).collect();
         found.sort_by_key(|(index, _)| *index);
-        Self { statements: found, ..self }
+        let parsed = found.iter().filter_map(|(_, known)| validate_attestation(known).ok());
+        let vouched = parsed
+            .filter(|it| StatementKind::of(it.predicate_type(), it.predicate()) != StatementKind::Finding)
+            .flat_map(|it| Vec::from_iter(it.subjects().iter().filter_map(Subject::sha256)))
+            .collect();
+        Self { statements: found, vouched, ..self }
     }
 
     /// The statements that were [read](Self::with_statements_by), oldest first. Their signatures are not verified.
@@ -147,7 +162,7 @@ impl Place {
 
     /// Returns true if one of the [statements](Self::statements) vouches for this content.
     pub(crate) fn vouches_for(&self, content: &Digest) -> bool {
-        self.statements().any(|known| digests_in(known).contains(content) && !is_finding(known))
+        self.vouched.contains(content)
     }
 
     /// Returns the first two paths for a key's receipt. The name of the third depends on the log.

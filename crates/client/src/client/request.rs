@@ -16,7 +16,7 @@ pub struct Request<'a> {
     /// True if the time limit starts anew whenever the answer makes progress.
     pub(super) is_patient: bool,
     /// True if any response ends the request.
-    is_optional: bool,
+    pub(super) is_optional: bool,
     /// Tells whether a successful answer leaves nothing to ask other nodes for.
     pub(super) is_complete: &'a (dyn Fn(&[u8]) -> bool + Sync),
 }

@@ -341,7 +341,7 @@ impl<'a> Sorter<'a> {
         let judge = |(index, _)| {
             let mut genuine = self.pack.recording.entries.get(&index)?.genuine.clone();
             genuine.verified.subject = genuine.verified.statement.subject(digest)?.clone();
-            Some((PathBuf::from(receipt_name(index)), Judged::Holds(Box::new(genuine))))
+            Some((PathBuf::from(receipt_name(index)), Judged::Holds(genuine.into())))
         };
         self.pack.recording.about(digest).filter_map(judge).collect()
     }

@@ -61,7 +61,7 @@ impl VerifiedReceipt {
 /// The result of checking one receipt.
 #[derive(Clone)]
 pub(crate) enum Judged {
-    Holds(Box<VerifiedReceipt>),
+    Holds(Arc<VerifiedReceipt>),
     /// The receipt is for other readers: it belongs to a log that the policy doesn't list, or lacks one of its witnesses.
     Foreign(Report),
     Fails(Report),
@@ -76,7 +76,7 @@ pub struct Assessment {
     /// The path of the receipt or manifest.
     pub source: PathBuf,
     /// The proven facts, if the receipt is genuine and about the file.
-    pub genuine: Option<Box<VerifiedReceipt>>,
+    pub genuine: Option<Arc<VerifiedReceipt>>,
     /// True if the receipt is of an attestor, a type or a log that the reader didn't ask for, if it lacks a witness, or
     /// if the source is a manifest that was attested as an ordinary file.
     pub(crate) is_unwanted: bool,

@@ -96,7 +96,7 @@ impl Criteria {
         self.anchor.remember_receipt_text(note);
 
         match Attestation::from_envelope(parsed.as_ref().map_or_default(Receipt::extra)) {
-            Ok(attestation) => Judged::Holds(Box::new(VerifiedReceipt::new(verified, rule, attestation))),
+            Ok(attestation) => Judged::Holds(Arc::new(VerifiedReceipt::new(verified, rule, attestation))),
             Err(error) => unchecked(&error.to_string()),
         }
     }

@@ -3,7 +3,7 @@
 mod logged;
 mod signed_file;
 
-use std::{collections::BTreeMap, path::Path};
+use std::{cell::RefCell, collections::BTreeMap, path::Path};
 
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::Subject;
@@ -42,9 +42,7 @@ impl StatementKind {
     /// Classifies a predicate.
     pub fn of(predicate_type: &str, predicate: Option<&str>) -> Self {
         let members = serde_json::from_str::<BTreeMap<String, &RawValue>>(predicate.unwrap_or("{}"));
-        let is_key = |value: &RawValue| {
-            serde_json::from_str(value.get()).is_ok_and(|text: String| text.parse::<Vkey>().is_ok())
-        };
+        let is_key = |value: &RawValue| serde_json::from_str(value.get()).is_ok_and(is_vkey);
         let is_plain =
             |(name, value): (&String, &&RawValue)| name == "caption" || (name == "attestor" && is_key(value));
         match members {
@@ -53,6 +51,18 @@ impl StatementKind {
             _ => Self::Other,
         }
     }
+}
+
+fn is_vkey(text: String) -> bool {
+    thread_local! {
+        /// Parsing a key takes a square root, and neighbouring statements mostly have the same one.
+        static LAST: RefCell<Option<String>> = const { RefCell::new(None) };
+    }
+    LAST.with_borrow_mut(|last| {
+        let is_valid = last.as_ref() == Some(&text) || text.parse::<Vkey>().is_ok();
+        *last = is_valid.then_some(text);
+        is_valid
+    })
 }
 
 /// Returns a predicate for `--json`. One that common parsers refuse, as for the number 1e999, becomes a string.

@@ -114,13 +114,12 @@ pub enum NotTrusted {
 
 impl Criteria {
     /// Judges a file again, with the answers of a log in place of any earlier ones.
-    pub(crate) fn judge_again(&self, verdict: Verdict, asked: Asked<'_>) -> Verdict {
-        let by_pack = verdict.is_by_pack.then(|| verdict.clone());
-        let confirmed = Case { criteria: self.clone(), ..verdict.case }.judge(Some(asked));
-        match by_pack {
-            Some(by_pack) if confirmed.may_miss_news_of(&by_pack) => Verdict { log_asked: true, ..by_pack },
-            _ => confirmed,
+    pub(crate) fn judge_again(&self, verdict: &Verdict, asked: Asked<'_>) -> Verdict {
+        let confirmed = Case { criteria: self.clone(), ..verdict.case.clone() }.judge(Some(asked));
+        if verdict.is_by_pack && confirmed.may_miss_news_of(verdict) {
+            return Verdict { log_asked: true, ..verdict.clone() };
         }
+        confirmed
     }
 
     /// Returns the offline verdict on a file, from all of its evidence.

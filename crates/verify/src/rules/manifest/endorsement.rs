@@ -3,6 +3,7 @@
 use std::{
     path::{Path, PathBuf},
     rc::Rc,
+    sync::Arc,
 };
 
 use jurat_text::names;
@@ -50,7 +51,7 @@ impl Endorsed {
     /// Returns the assessments of a folder.
     pub(crate) fn of_folder(&self, folder: &Path, differences: &Differences) -> Vec<Assessment> {
         self.applied(folder, |assessment| {
-            if let Some(genuine) = &mut assessment.genuine {
+            if let Some(genuine) = assessment.genuine.as_mut().map(Arc::make_mut) {
                 let files = self.manifest.subjects().iter().filter_map(|item| match item.content {
                     Content::File(digest) => Some(digest),
                     Content::Link(_) => None,
@@ -108,7 +109,7 @@ fn assess(criteria: &Criteria, manifest: &LoadedManifest, receipt: &Path, judged
     let mut assessment =
         criteria.assess(&manifest.path, receipt, judged, inner_type.or(criteria.predicate_type.as_deref()));
 
-    match (&mut assessment.genuine, &manifest.parsed) {
+    match (assessment.genuine.as_mut().map(Arc::make_mut), &manifest.parsed) {
         (None, _) if assessment.report.failed == Some("subject") => {
             let reason = format!("the receipt is not about the manifest {path}, which may have been altered");
             fail(&mut assessment, "subject", reason);

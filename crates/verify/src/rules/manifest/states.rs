@@ -55,7 +55,7 @@ struct FolderState {
 #[derive(Debug)]
 struct Attested {
     state: Arc<FolderState>,
-    genuine: Box<VerifiedReceipt>,
+    genuine: Arc<VerifiedReceipt>,
     /// The verdict on the folder if this receipt decides.
     assessment: Assessment,
 }

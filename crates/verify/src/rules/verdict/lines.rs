@@ -1,5 +1,7 @@
 //! The lines of a verdict: the log's answer about each receipt at hand, and which receipts are reported.
 
+use std::sync::Arc;
+
 use jurat_api::time::rfc3339_seconds;
 
 use super::{Asked, Way};
@@ -68,7 +70,8 @@ pub(super) fn answer(given: &Assessment, criteria: &Criteria, asked: Option<Aske
 
 /// Replaces a date that only former members give, if the log proves that the entry was ordered later.
 fn correct_date(line: &mut Assessment, answers: &dyn Answers, anchor: &Anchor) {
-    let Some(genuine) = line.genuine.as_mut().filter(|genuine| genuine.dated_by.former_members) else {
+    let Some(genuine) = line.genuine.as_mut().filter(|it| it.dated_by.former_members).map(Arc::make_mut)
+    else {
         return;
     };
     let later = genuine.logged_by.and_then(|time| answers.date_if_later(&genuine.verified, time, anchor));

@@ -37,14 +37,14 @@ impl Verifier {
         }
     }
 
-    pub(crate) fn confirm_at_one_node(&self, verdict: Verdict, log: &Log, now: SystemTime) -> Verdict {
+    pub(crate) fn confirm_at_one_node(&self, verdict: &Verdict, log: &Log, now: SystemTime) -> Verdict {
         let lookup = log.lookup.as_ref().map_err(Failure::clone);
         let mut dated_by = DatedBy::default();
         let mut superseded = None;
         let lookup = lookup.and_then(|lookup| {
             // The log may have been opened for a reader who relies on another council.
             let (endorsement, times) = self.criteria.anchor.endorse(&lookup.log.note)?;
-            Self::check_source(lookup, &verdict)?;
+            Self::check_source(lookup, verdict)?;
             dated_by = DatedBy::of(&endorsement, times);
             superseded = self.criteria.anchor.recency(&endorsement).superseded;
             Ok(lookup)

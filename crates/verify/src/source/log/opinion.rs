@@ -82,8 +82,7 @@ impl Opinion {
 impl Verifier {
     /// Has one node after the other judge a file, until a verdict is final.
     pub(crate) fn confirm_in_view(&self, verdict: &Verdict, log: &Log, now: SystemTime) -> Verdict {
-        let judge =
-            |log: &Log| Opinion::of(log, now, |log| self.confirm_at_one_node(verdict.clone(), log, now));
+        let judge = |log: &Log| Opinion::of(log, now, |log| self.confirm_at_one_node(verdict, log, now));
         let Some((view, rank)) = &log.view else { return judge(log).verdict };
         let is_settled = |opinion: &Opinion| opinion.is_final() && !opinion.is_stale;
         let best = view.fail_over(|node, best| {
