@@ -6,6 +6,7 @@ use std::{
     time::Duration,
 };
 
+use jurat_api::evidence::{EvidenceQuery, parts, write_part};
 use serde_json::Value;
 
 /// Maximum time for an answer, longer than the node's own deadlines.
@@ -84,6 +85,24 @@ impl Http {
 }
 
 impl Answer {
+    /// Tells a lie about the answer to a path, and also about each part of it if it is a verdict's evidence.
+    ///
+    /// Single entries are left out, so that the reader has to fetch their bundles.
+    pub fn spoil(&mut self, path: &str, lie: impl Fn(&str, &mut Self)) {
+        lie(path, self);
+        if self.status != 200 || !path.contains(EvidenceQuery::PATH) {
+            return;
+        }
+        let whole = std::mem::take(&mut self.body);
+        for (name, body) in parts(&whole).filter(|(name, _)| !name.starts_with("entry/")) {
+            let mut part = Self { status: 200, headers: Vec::new(), body: body.into() };
+            lie(&format!("/{name}"), &mut part);
+            if part.status == 200 {
+                write_part(&mut self.body, name, &part.body);
+            }
+        }
+    }
+
     /// Parses an answer that ends with the connection.
     pub fn parse(bytes: &[u8]) -> io::Result<Self> {
         let bad = |what: &str| io::Error::new(io::ErrorKind::InvalidData, what.to_owned());

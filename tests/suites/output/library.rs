@@ -231,12 +231,15 @@ fn a_silent_node_gives_way_and_nothing_is_logged_twice() {
         "withdraw report.txt --reason wrong --key ana.key",
     ] {
         solo.run(&format!("{line} {nodes}")).success();
-        // However many clients the command has, the silent node learns nothing about the file.
+        // However many clients the command has, the silent node gets only the poll, with its first questions.
         let connections = frozen.incoming().map_while(Result::ok);
         let requests: Vec<_> =
             connections.filter_map(|stream| BufReader::new(stream).lines().next()?.ok()).collect();
         let is_test = |request: &String| {
-            request.starts_with("GET /checkpoint") || request.starts_with("GET /api/v1/council ")
+            let is_opening = request.starts_with("GET /api/v1/evidence?") && !request.contains("size=");
+            is_opening
+                || request.starts_with("GET /checkpoint")
+                || request.starts_with("GET /api/v1/council ")
         };
         assert!(!requests.is_empty() && requests.iter().all(is_test), "{line}: {requests:?}");
     }

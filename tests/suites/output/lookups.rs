@@ -48,6 +48,10 @@ fn serve(mut client: &TcpStream, node: Http, fault: &Mutex<Fault>) -> io::Result
     let mut body = vec![0; field("content-length: ").map_or(0, |length| length.parse().unwrap())];
     reader.read_exact(&mut body)?;
 
+    // Without this route, each look-up is a request that can fail.
+    if path.starts_with("/api/v1/evidence") {
+        return client.write_all(b"HTTP/1.1 404 -\r\nConnection: close\r\nContent-Length: 0\r\n\r\n");
+    }
     let fails = {
         let mut fault = fault.lock().unwrap();
         let request = format!("{path} {}", String::from_utf8_lossy(&body));

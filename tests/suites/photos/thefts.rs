@@ -52,7 +52,7 @@ impl Desk {
                 };
                 let Ok(mut answer) = answer else { continue };
                 paths.lock().unwrap().push(path.into());
-                spoil(path, &mut answer);
+                answer.spoil(path, &spoil);
 
                 let kind = answer.header("content-type").unwrap_or("text/plain");
                 let head = format!(

@@ -46,7 +46,12 @@ pub(crate) fn liar(node: Http, asked: &str, answered: String) -> String {
             let lines = BufReader::new(&stream).lines().map_while(Result::ok);
             let head: Vec<String> = lines.take_while(|line| !line.is_empty()).collect();
             let Some(path) = head.first().and_then(|line| line.split(' ').nth(1)) else { continue };
-            let answer = node.get(&path.replace(&asked, &answered)).unwrap();
+            let mut answer = node.get(path).unwrap();
+            answer.spoil(path, |path, answer| {
+                if path.contains(&asked) {
+                    *answer = node.get(&path.replace(&asked, &answered)).unwrap();
+                }
+            });
             let head = format!(
                 "HTTP/1.1 {} -\r\nConnection: close\r\nContent-Length: {}\r\n\r\n",
                 answer.status,

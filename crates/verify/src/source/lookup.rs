@@ -195,7 +195,7 @@ impl Lookup {
                 has_failed = source.ask_for_evidence(&evidence::opening(needs, anchor, Some(size))).is_err();
             }
             let remembered = anchor.map_or_default(|anchor| anchor.sizes_to_confirm(&note));
-            let roots = remembered.into_iter().map(|size| Need::Tree(size));
+            let roots = remembered.into_iter().map(Need::Tree);
             let needs: Vec<_> = needs.iter().copied().chain(roots).collect();
             has_failed |= !prefetch::for_opening(&source, &tiles, &node, &note, &needs)?;
         }

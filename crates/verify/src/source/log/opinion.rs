@@ -102,7 +102,6 @@ impl Verifier {
     }
 
     /// Like [`confirm`](Self::confirm) for many files, about which a node is asked together. They keep their order.
-    #[expect(clippy::needless_pass_by_value, reason = "the new verdicts replace them")]
     pub fn confirm_all(&self, verdicts: Vec<Verdict>, log: &Log, now: SystemTime) -> Vec<Verdict> {
         let (Ok(lookup), view @ Some(_), 2..) = (&log.lookup, &log.view, verdicts.len()) else {
             return verdicts.into_iter().map(|verdict| self.confirm(verdict, log, now)).collect();
