@@ -135,10 +135,11 @@ impl<'a> RetractionFilter<'a> {
         }
 
         // The threads share these responses. Each reports its own failure to open the log.
-        let _ = reader.read(
-            |log| Ok(log.lookup.prefetch(doubtful.keys().flatten().copied().map(Need::Proof))),
-            |()| true,
-        );
+        let prefetch = |log: &NodeLog| {
+            log.lookup.prefetch(doubtful.keys().flatten().copied().map(Need::Proof));
+            Ok(())
+        };
+        let _ = reader.read(prefetch, |()| true);
         let council = self.council;
         let pasts = BTreeMap::from_iter(in_parallel(MAX_ASKERS, Vec::from_iter(doubtful), |some| {
             let places = some.iter().flat_map(|(_, copies)| copies).map(|it| &it.place);

@@ -4,6 +4,7 @@
 
 use std::{
     collections::{BTreeSet, HashSet, VecDeque},
+    fmt::Display,
     sync::Arc,
 };
 
@@ -21,7 +22,6 @@ use jurat_council::standing::{standing_in, standing_subject};
 use jurat_crypto::Digest;
 use jurat_http::Problem;
 use jurat_log::{Entry, LeafIndex, StandingEntry, TileCoord, TreeSize, leaf_hash, withdrawal_subject};
-use jurat_store::LogError;
 use jurat_trust::standing::{Standing, Topic};
 use serde::Serialize;
 
@@ -90,7 +90,7 @@ pub(super) struct Collector<N> {
     response: Vec<u8>,
 }
 
-fn failed(error: LogError) -> Problem {
+fn failed(error: impl Display) -> Problem {
     Problem::internal(&error)
 }
 
@@ -216,7 +216,7 @@ impl<N: HasEvidence> Collector<N> {
     }
 
     fn add_json(&mut self, path: &str, body: &impl Serialize) -> Result<(), Problem> {
-        let json = serde_json::to_vec(body).map_err(|error| Problem::internal(&error))?;
+        let json = serde_json::to_vec(body).map_err(failed)?;
         write_part(&mut self.response, path, &json);
         Ok(())
     }
@@ -347,7 +347,7 @@ impl<N: HasEvidence> Collector<N> {
             self.costly += 1;
             return Ok(());
         }
-        let receipt = self.node.receipts().receipt_of(leaf).map_err(|error| Problem::internal(&error))?;
+        let receipt = self.node.receipts().receipt_of(leaf).map_err(failed)?;
         let Some(receipt) = receipt.filter(|receipt| !receipt.is_refused) else { return Ok(()) };
         self.plan_tree(receipt.log_size);
         self.add_json(&receipt_path(leaf), &receipt)
