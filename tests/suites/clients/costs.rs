@@ -64,11 +64,7 @@ impl Scene {
 fn is_within(traffic: &Traffic, round_trips: u32) -> bool {
     let mut seen = BTreeSet::new();
     let mut reads = traffic.requests.iter().filter(|line| line.starts_with("GET"));
-    let is_within = (1..=round_trips).contains(&traffic.round_trips) && reads.all(|line| seen.insert(line));
-    if !is_within {
-        eprintln!("{traffic:#?}");
-    }
-    is_within
+    (1..=round_trips).contains(&traffic.round_trips) && reads.all(|line| seen.insert(line))
 }
 
 #[test]

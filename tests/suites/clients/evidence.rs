@@ -9,7 +9,7 @@ use jurat_tests::{Attestor, until_true};
 use jurat_verify::{Location, Outcome, Verifier};
 use serde_json::json;
 
-use super::{COPY, Conduct, FOUNDER, Front, Scene};
+use super::{COPY, Conduct, FOUNDER, Front, Scene, front::Edit};
 
 /// The outcomes of the files in [`with_history`].
 const OUTCOMES: [(&str, &str); 3] = [("kept", "trusted"), ("corrected", "trusted"), ("early", "withdrawn")];
@@ -159,7 +159,7 @@ fn rotated(response: &[u8], kind: &str) -> Vec<u8> {
 #[test]
 fn whatever_is_missing_is_fetched_singly() {
     let scene = with_history();
-    let edits: [fn(&[u8]) -> Vec<u8>; 7] = [
+    let edits: [Edit; 7] = [
         |_| Vec::new(),
         |_| b"<html>".into(),
         |all| all[..all.len() / 2].into(),
@@ -186,7 +186,7 @@ fn whatever_is_missing_is_fetched_singly() {
 #[test]
 fn false_parts_get_no_withdrawn_file_trusted_or_signed() {
     let scene = with_history();
-    let edits: [fn(&[u8]) -> Vec<u8>; 4] = [
+    let edits: [Edit; 4] = [
         |all| rotated(all, "/proof"),
         |all| rotated(all, "attestations?"),
         |all| rotated(all, "tile/"),

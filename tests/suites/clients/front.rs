@@ -15,6 +15,8 @@ const EVIDENCE: &str = "/api/v1/evidence";
 /// The path under which a conduct sees an entry that is sent singly.
 const ENTRY: &str = "/tile/entries/";
 
+pub(super) type Edit = fn(&[u8]) -> Vec<u8>;
+
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Conduct {
     Honest,
@@ -49,7 +51,7 @@ pub(super) enum Conduct {
     /// It gives this response, from the status on, to the requests that contain the first text.
     Responding(&'static str, &'static str),
     /// It rewrites each response with evidence.
-    Editing(fn(&[u8]) -> Vec<u8>),
+    Editing(Edit),
 }
 
 pub(super) struct Front {
