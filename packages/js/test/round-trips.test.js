@@ -139,7 +139,7 @@ describe("round trips", { skip }, () => {
     await within(t, [3], () => withdraw(receipt, "staged", key, url, anchor));
 
     const renditions = range(4).map((at) => ({ file: `size ${at}` }));
-    files["size 0"] = [await within(t, [2, 3], () => signed("photo", { photo, renditions })), "a bridge"];
+    files["size 0"] = [await within(t, [3, 3], () => signed("photo", { photo, renditions })), "a bridge"];
     await within(t, [3], () => signed("size 1", { caption: "a bridge" }));
     await signed("staged photo", { photo, renditions: [{ file: "staged size" }] });
     await within(t, [3], () => withdrawAll("staged photo", "staged", key, url, anchor));
