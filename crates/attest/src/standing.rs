@@ -38,7 +38,7 @@ use self::gaps::{Gaps, Hidden};
 pub(crate) use self::{deadline::Deadline, gaps::NodeAnswer, reader::Reader, recent::Recent};
 use crate::{Anchor, Council, Failure, Warning};
 
-/// Maximum number of repeated statements that are looked up. Each takes several requests.
+/// Maximum number of repeated statements that are looked up.
 const MAX_LOOKUPS: usize = 32;
 const INCOMPLETE_LIST: &str = "the node's list is incomplete";
 

@@ -1,4 +1,4 @@
-//! Whether a pin's nodes are asked about files, or replayed.
+//! A cached note that a pin's first URL is a node, and may get a file's digest in the first request.
 //!
 //! A reader sends a file's digest with the poll, before it has seen what the source is. A published copy, or a log under
 //! earlier rules, must learn nothing. So the state folder notes the URLs if the first has last been a node that proves keys. Without

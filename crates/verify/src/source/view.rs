@@ -63,7 +63,7 @@ pub(crate) struct Ranking {
     pub(crate) histories: Vec<CouncilHistory>,
     /// True if the nodes that have answered show no checkpoint with entries.
     pub(crate) is_empty: bool,
-    /// Whether the first of the user's URLs has answered with evidence, whatever its rank. `None` if a lone source was not asked.
+    /// True if the user's first URL has served the evidence route. `None` if it is the only URL, and got no such request.
     pub(crate) is_first_a_node: Option<bool>,
 }
 

@@ -71,7 +71,7 @@ pub(crate) fn opening(needs: &[Need], anchor: Option<&Anchor>, size: Option<u64>
     let mut query = queries(&needs, size).into_iter().next().unwrap_or_default();
 
     if size.is_none() {
-        // Every opening has it.
+        // The node sends this proof unasked.
         query.subjects.retain(|subject| Some(*subject) != Need::Start.subject());
     }
 
