@@ -9,6 +9,7 @@ use jurat_crypto::Digest;
 use jurat_log::{
     Checkpoint, InclusionProof, LeafIndex, TILE_WIDTH, TileCoord, TileKind, TreeSize, leaf_hash,
 };
+use jurat_trust::KeyBytes;
 
 /// The path of the council's history.
 pub const COUNCIL_PATH: &str = "api/v1/council";
@@ -34,6 +35,8 @@ pub struct EvidenceQuery {
     pub trees: Vec<u64>,
     /// The SHA-256 digest of the council's history, as the reader has it.
     pub council: Option<Digest>,
+    /// The key whose author's lists of photos are wanted.
+    pub photos: Option<KeyBytes>,
     /// The size of the checkpoint. Without it, the response begins with the latest one.
     pub size: Option<u64>,
     /// True if the latest checkpoint must be the one that outside witnesses have cosigned.
@@ -63,6 +66,7 @@ impl EvidenceQuery {
             field("held", &self.held),
             field("trees", &self.trees),
             field("council", self.council.as_slice()),
+            field("photos", self.photos.as_slice()),
             field("size", self.size.as_slice()),
             self.witnessed.then(|| "witnessed".into()),
             self.undated.then(|| "undated".into()),

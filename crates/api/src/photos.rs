@@ -1,6 +1,6 @@
 //! Photo statements, and the lists from which readers find them (`docs/formats.md`).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jurat_crypto::Digest;
 use jurat_log::key_and_payload;
@@ -48,6 +48,13 @@ impl PhotoKind {
             Self::Photo => "api/v1/photos",
             Self::Finding => "api/v1/photos/findings",
         }
+    }
+
+    /// Returns the path of a page of the rows of some keys.
+    pub fn page_path<'a>(self, keys: impl IntoIterator<Item = &'a KeyBytes>, after: Option<u64>) -> String {
+        let keys = keys.into_iter().map(|key| format!("key={key}"));
+        let fields: Vec<_> = keys.chain(after.map(|after| format!("after={after}"))).collect();
+        format!("{}?{}", self.route(), fields.join("&"))
     }
 }
 
@@ -191,6 +198,14 @@ pub struct PhotoSigner {
     pub successors: Vec<String>,
 }
 
+impl PhotoSigner {
+    /// Returns the key, unless it is malformed.
+    pub fn key_bytes(&self) -> Option<KeyBytes> {
+        // A key is spelt like a digest.
+        Some(KeyBytes(*self.key.parse::<Digest>().ok()?.as_bytes()))
+    }
+}
+
 impl PhotoSigners {
     /// The path of this list, at a node and in a published log.
     pub const PATH: &str = "photos/signers";
@@ -201,6 +216,12 @@ impl PhotoSigners {
             PhotoKind::Photo => Some(&self.signers),
             PhotoKind::Finding => self.finding_signers.as_deref(),
         }
+    }
+
+    /// Returns a key, and those of its federation that have photos.
+    pub fn with_colleagues(&self, key: KeyBytes, federation: Option<&FederationId>) -> BTreeSet<KeyBytes> {
+        let colleagues = self.signers.iter().filter(|signer| Some(&signer.federation) == federation);
+        colleagues.filter_map(PhotoSigner::key_bytes).chain([key]).collect()
     }
 }
 

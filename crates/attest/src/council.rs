@@ -2,6 +2,7 @@
 
 pub(crate) mod checked_log;
 pub(crate) mod checks;
+pub(crate) mod lines;
 mod receipts;
 
 use std::{

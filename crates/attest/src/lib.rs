@@ -13,7 +13,8 @@
 //! | say what you attest | [`Claim`], [`Photo`] | |
 //! | attest a file, a folder or bytes | [`Attester::attest_file`], [`Attester::attest_bytes`] | [`Saved`], [`Attested`], with their [`Warning`]s |
 //! | attest thousands of files | [`Batch`], [`Files`], [`Trust`] | [`Event`]s |
-//! | withdraw | [`Attester::withdraw`], [`Attester::retract`], [`Yank`] | [`Withdrawn`] |
+//! | withdraw | [`Attester::withdraw`], [`Attester::retract`] | [`Withdrawn`] |
+//! | withdraw many files | [`Attester::withdraw_many`], [`Attester::retract_many`], [`Yank`] | [`Submitted`] |
 //! | see a withdrawal before it is sent | [`Attester::prepare_withdrawal`], [`Target`] | [`Withdrawal`] |
 //! | handle an error | [`Failure`], [`Refusal`] | |
 
@@ -48,7 +49,7 @@ pub use photo::Photo;
 pub use signer::Signer;
 pub use trust::Trust;
 pub use warning::Warning;
-pub use withdrawal::{Target, Withdrawal, Withdrawn, Yank};
+pub use withdrawal::{Submitted, Target, Withdrawal, Withdrawn, Yank};
 
 pub use jurat_client::LoggedReceipt;
 pub use jurat_crypto::SecretKey;

@@ -4,26 +4,26 @@ mod choice;
 mod federation;
 mod folder;
 mod held;
+mod many;
+mod preparation;
 
 use std::{
     collections::BTreeSet,
     path::{Path, PathBuf},
+    sync::Arc,
 };
 
-use jurat_log::{Attestation, Subject, WITHDRAWAL_TYPE, withdrawal_subject};
-use jurat_verify::{files::checksums, rules::Need};
-use serde_json::json;
+use jurat_log::{Attestation, withdrawal_subject};
 
 pub use self::folder::Yank;
 use self::{
-    choice::{Choice, Chooser},
-    held::{HeldReceipt, Named},
+    held::{HeldReceipt, Named, Surroundings},
+    preparation::{Aim, Preparer, Scope},
 };
 use crate::{
     Attester, Council, Digest, Failure, LoggedReceipt, Vkey, Warning,
     council::CheckedLog,
-    naming::SignedFile,
-    standing::{Found, NodeLog, Reader, authorship::Authorship, public_files_in},
+    standing::{Found, NodeLog, Reader, authorship::Authorship},
 };
 
 /// Withdrawals that are signed, but not yet sent.
@@ -43,19 +43,18 @@ pub struct Withdrawal<'a> {
     pub needs_admin: bool,
     own: &'a Vkey,
     council: &'a Council,
-    log: CheckedLog,
+    log: Arc<CheckedLog>,
     /// True if the log may have statements that are not among the targets.
     has_gap: bool,
     is_partial: bool,
 }
 
-/// The thing that is to be withdrawn, which decides whether other statements make the withdrawal fail.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Aim {
-    Statement,
-    File,
-    /// A file in all sizes, for the whole federation.
-    Everything,
+/// A withdrawal that was sent, with the log's responses.
+#[must_use = "the log may have refused it"]
+pub struct Submitted<'a> {
+    withdrawal: Withdrawal<'a>,
+    /// The result for each target.
+    results: Vec<Result<LoggedReceipt, Failure>>,
 }
 
 /// A statement to withdraw.
@@ -108,14 +107,18 @@ impl Attester {
     /// Withdraws all your plain statements that name a digest, which the node learns. A manifest hides the digest of its file,
     /// so withdraw one [by its receipt](Self::withdraw_receipt).
     pub fn withdraw_digest(&self, digest: &Digest, reason: &str) -> Result<Withdrawn, Failure> {
-        self.prepare(reason, Aim::File, &[Need::Proof(*digest)], |chooser| chooser.by_digest(digest))?
+        let named = Named::Digest(*digest);
+        Preparer::open(self, reason, &named.needs())?
+            .prepare_named(Path::new(""), &named, Scope::Own)?
             .submit_all()
     }
 
     /// Withdraws the one statement in a receipt.
     pub fn withdraw_receipt(&self, receipt: &str, reason: &str) -> Result<Withdrawn, Failure> {
         let held = HeldReceipt::of_bytes(Path::new("the text"), receipt.into())?;
-        self.prepare(reason, Aim::Statement, &[], |chooser| chooser.by_receipt(&held))?.submit_all()
+        Preparer::open(self, reason, &[])?
+            .prepare(Aim::Statement, |chooser| chooser.by_receipt(&held))?
+            .submit_all()
     }
 
     /// Like [`withdraw`](Self::withdraw), but sends nothing yet, so that you can show the statements and ask. The path may
@@ -125,19 +128,7 @@ impl Attester {
         path: impl AsRef<Path>,
         reason: &str,
     ) -> Result<Withdrawal<'_>, Failure> {
-        let path = path.as_ref();
-        if let Some(digest) = checksums::typed(path) {
-            return self
-                .prepare(reason, Aim::File, &[Need::Proof(digest)], |chooser| chooser.by_digest(&digest));
-        }
-        match Named::at(path)? {
-            Named::Receipt(held) => self.prepare(reason, Aim::Statement, &[], |chooser| {
-                Ok(chooser.with_receipts(chooser.by_receipt(&held)?, path, [&*held]))
-            }),
-            Named::File(file) => self.prepare(reason, Aim::File, &file.needs(), |chooser| {
-                Ok(chooser.with_receipts(chooser.by_file(&file)?, path, file.held()))
-            }),
-        }
+        self.prepare_path(path.as_ref(), reason, Scope::Own)
     }
 
     /// Withdraws a file for your whole federation, as `jurat withdraw --colleagues` does: the plain statements of all its
@@ -155,88 +146,12 @@ impl Attester {
         path: impl AsRef<Path>,
         reason: &str,
     ) -> Result<Withdrawal<'_>, Failure> {
-        let path = path.as_ref();
-        if let Some(digest) = checksums::typed(path) {
-            return self.prepare(reason, Aim::Everything, &[Need::Proof(digest)], |chooser| {
-                chooser.all_by_digest(&digest, Choice::default())
-            });
-        }
-        match Named::at(path)? {
-            Named::Receipt(held) => self.prepare(reason, Aim::Everything, &[], |chooser| {
-                Ok(chooser.with_receipts(chooser.all_by_receipt(&held)?, path, [&*held]))
-            }),
-            Named::File(file) => self.prepare(reason, Aim::Everything, &file.needs(), |chooser| {
-                Ok(chooser.with_receipts(chooser.all_by_file(&file)?, path, file.held()))
-            }),
-        }
+        self.prepare_path(path.as_ref(), reason, Scope::Federation)
     }
 
-    /// Signs the withdrawals of the statements that `choose` finds. It is expected to have these `needs`.
-    fn prepare(
-        &self,
-        reason: &str,
-        aim: Aim,
-        needs: &[Need],
-        choose: impl Fn(&Chooser<'_>) -> Result<Choice, Failure>,
-    ) -> Result<Withdrawal<'_>, Failure> {
-        let own = self.signer.vkey()?;
-        let council = self.council.for_one_call();
-        let log = council.check_expecting(Some(&self.signer), needs)?;
-        // Another node may prove a whole list, but would come to the same refusal.
-        let is_final = |chosen: &Result<Choice, Failure>| match chosen {
-            Ok(choice) => !choice.warnings.iter().any(Warning::is_gap),
-            Err(failure) => !failure.is_inconclusive(),
-        };
-        let choose_in = |log: &NodeLog| {
-            let chooser = Chooser { log, own };
-            choose(&chooser).map(|choice| chooser.with_remainder(choice))
-        };
-        let chosen = Reader::of(&council)
-            .expecting(needs.iter().copied())
-            .read(|log| Ok(choose_in(log)), is_final)
-            .flatten();
-        let Choice { statements, warnings, receipts, mut files, needs_admin, stays_trusted, .. } =
-            chosen.map_err(|failure| failure.map(|message| format!("{message}; nothing was sent")))?;
-
-        files.extend(statements.iter().flat_map(|found| public_files_in(&found.attestation)));
-        let mut seen = BTreeSet::new();
-        files.retain(|file| seen.insert(*file));
-
-        // Each statement gets an entry of its own, since a log may accept only short withdrawals from strangers.
-        let predicate = json!({ "reason": reason }).to_string();
-        let mut targets = Vec::new();
-        for Found { index, attestation, caption } in statements {
-            let subject = withdrawal_subject(&attestation);
-            let withdrawal = self.signer.sign_statement(
-                &[Subject::unnamed(&subject)],
-                WITHDRAWAL_TYPE,
-                Some(&predicate),
-            )?;
-            let names = SignedFile::all_in(&attestation)
-                .into_iter()
-                .filter_map(|file| file.plain_name().map(Into::into))
-                .collect();
-            targets.push(Target { index, caption, names, subject, withdrawal });
-        }
-        let is_open = |it: &Warning| aim != Aim::Statement && matches!(it, Warning::ColleaguesUnknown(_));
-        let has_gap = warnings.iter().any(|it| it.is_gap() || is_open(it));
-        let is_partial = match aim {
-            Aim::Statement => false,
-            Aim::File => stays_trusted || warnings.iter().any(|it| matches!(it, Warning::ListedInFolder(_))),
-            Aim::Everything => warnings.iter().any(Warning::is_remainder),
-        };
-        Ok(Withdrawal {
-            targets,
-            warnings,
-            receipts,
-            files,
-            needs_admin,
-            own,
-            council: &self.council,
-            log,
-            has_gap,
-            is_partial,
-        })
+    fn prepare_path(&self, path: &Path, reason: &str, scope: Scope) -> Result<Withdrawal<'_>, Failure> {
+        let named = Named::at(path, &mut Surroundings::of(&[path]))?;
+        Preparer::open(self, reason, &named.needs())?.prepare_named(path, &named, scope)
     }
 }
 
@@ -273,23 +188,22 @@ impl<'a> Withdrawal<'a> {
 
     /// Sends the withdrawals, and calls `on_logged` with the receipt of each.
     ///
-    /// The oldest goes first, so that a failure in between never leaves a caption standing without its correction. Fails
-    /// after the last one if the log [may have more](Warning::MayHaveMore), or if the withdrawal [is partial](Self::is_partial).
-    pub fn submit(self, mut on_logged: impl FnMut(Target, LoggedReceipt)) -> Result<(), Failure> {
-        for target in self.targets {
-            let logged = self.council.submit(&target.withdrawal, &self.log)?;
-            on_logged(target, logged);
-        }
-        if self.has_gap {
-            return Err(Failure::Incomplete("the statements that were found are withdrawn, but others may still stand: try again, or ask another node".into()));
-        }
-        if self.is_partial {
-            return Err(Failure::StillTrusted(
-                "the file is not fully withdrawn: a statement still vouches for it or for one of its sizes"
-                    .into(),
-            ));
-        }
-        Ok(())
+    /// Fails afterwards if the log has refused one, if it [may have more](Warning::MayHaveMore), or if the withdrawal
+    /// [is partial](Self::is_partial).
+    pub fn submit(self, on_logged: impl FnMut(Target, LoggedReceipt)) -> Result<(), Failure> {
+        self.send().finish(on_logged)
+    }
+
+    /// Sends the withdrawals in one request.
+    ///
+    /// The oldest goes first, so that a quota that runs out never leaves a caption standing without its correction.
+    pub fn send(self) -> Submitted<'a> {
+        let results = self.council.submit_all(&Vec::from_iter(self.signed()), &self.log);
+        Submitted { withdrawal: self, results }
+    }
+
+    fn signed(&self) -> impl Iterator<Item = &Attestation> {
+        self.targets.iter().map(|target| &target.withdrawal)
     }
 
     fn submit_all(mut self) -> Result<Withdrawn, Failure> {
@@ -301,5 +215,35 @@ impl<'a> Withdrawal<'a> {
             failure.map(|message| left.fold(message, |message, it| format!("{message}\n{it}")))
         })?;
         Ok(Withdrawn { statements, warnings, receipts })
+    }
+}
+
+impl<'a> Submitted<'a> {
+    /// The withdrawal as it was prepared.
+    pub const fn withdrawal(&self) -> &Withdrawal<'a> {
+        &self.withdrawal
+    }
+
+    /// Calls `on_logged` with the receipt of each withdrawal that is logged, and fails like [`Withdrawal::submit`].
+    pub fn finish(self, mut on_logged: impl FnMut(Target, LoggedReceipt)) -> Result<(), Failure> {
+        let Withdrawal { targets, has_gap, is_partial, .. } = self.withdrawal;
+        let mut refusal = None;
+        for (target, result) in targets.into_iter().zip(self.results) {
+            match result {
+                Ok(logged) => on_logged(target, logged),
+                Err(failure) => refusal = refusal.or(Some(failure)),
+            }
+        }
+        refusal.map_or(Ok(()), Err)?;
+        if has_gap {
+            return Err(Failure::Incomplete("the statements that were found are withdrawn, but others may still stand: try again, or ask another node".into()));
+        }
+        if is_partial {
+            return Err(Failure::StillTrusted(
+                "the file is not fully withdrawn: a statement still vouches for it or for one of its sizes"
+                    .into(),
+            ));
+        }
+        Ok(())
     }
 }

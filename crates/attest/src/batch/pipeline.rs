@@ -17,10 +17,10 @@ use std::{
         mpsc::{self, Receiver, SyncSender},
     },
     thread,
-    time::{Duration, Instant},
+    time::Duration,
 };
 
-use jurat_client::{Client, RefusalKind};
+use jurat_client::RefusalKind;
 use jurat_log::Attestation;
 use jurat_os::descriptors::lacks_descriptors;
 use jurat_verify::source::Pending;
@@ -28,20 +28,21 @@ use jurat_verify::source::Pending;
 use super::{
     Pause, Prepared, Saved,
     pause::Busy,
-    receipts::{self, Draft, LineProblem},
+    receipts::{self, Draft},
     rounds::Rounds,
 };
 use crate::{
     Council, Event, Failure, Signer,
-    council::CheckedLog,
+    council::{
+        CheckedLog,
+        lines::{LINES_AT_ONCE, LineProblem, Lines, lines_of, post},
+    },
     event::Reporter,
     naming,
     place::{Sent, retain_named},
     standing::{Repetition, Repetitions, retractions::RetractionFilter},
 };
 
-/// Maximum number of attestations sent in one request. The open requests together fill a node's window.
-const LINES_AT_ONCE: usize = 512;
 /// Maximum size of the attestations sent in one request, in bytes.
 const BYTES_AT_ONCE: usize = 4 << 20;
 /// Maximum number of open requests. With one, the members would take turns instead of working together.
@@ -49,8 +50,6 @@ const OPEN_REQUESTS: usize = 4;
 /// Time for which each request of an import waits for room at an overloaded node. Imports compete for that room, so one
 /// of their many requests is bound to lose all of the usual attempts.
 const IMPORT_PATIENCE: Duration = Duration::from_mins(5);
-/// The pause that an overloaded node asks for.
-const OVERLOAD_PAUSE: Duration = Duration::from_secs(1);
 
 /// The attestations of one request, and its body.
 #[derive(Default)]
@@ -69,13 +68,6 @@ struct OpenRequest {
 struct Submitted {
     files: Vec<Prepared>,
     lines: Lines,
-}
-
-/// A node's answer, with one line for each file.
-struct Lines {
-    text: String,
-    /// The longest delay that a refused line asks for.
-    retry_after: Option<Duration>,
 }
 
 /// The receipts of one answer, in temporary files.
@@ -346,83 +338,4 @@ fn into_requests(round: Vec<Prepared>) -> Vec<Request> {
         requests.push(request);
     }
     requests
-}
-
-/// Submits `count` attestations and returns the node's answer. Sending them again does no harm, since a log takes each
-/// only once.
-async fn post(client: Client, count: usize, body: Vec<u8>, deadline: Duration) -> Result<Lines, Failure> {
-    let path = "/api/v1/attestations?wait=receipt";
-    let start = Instant::now();
-    let reply = loop {
-        let request = jurat_client::Request::post(path, "application/x-ndjson", body.clone());
-        let reply = client.send(request.until(&|answer| is_settled(answer, count))).await?;
-        let is_overloaded = reply.status == 503 && reply.refusal().kind() == RefusalKind::Overloaded;
-        if !is_overloaded || start.elapsed() >= deadline {
-            break reply;
-        }
-        tokio::time::sleep(OVERLOAD_PAUSE).await;
-    };
-
-    let retry_after = reply.retry_after;
-    let text = String::from_utf8(reply.success()?.into()).unwrap_or_default();
-    match lines_of(&text).len() {
-        lines if lines == count => Ok(Lines { text, retry_after }),
-        lines => Err(Failure::BadResponse(format!("the node answered {lines} of {count} attestations"))),
-    }
-}
-
-/// Returns false if the node could not get some entry logged, as happens when it is cut off from the other members.
-fn is_settled(answer: &[u8], count: usize) -> bool {
-    let lines = lines_of(str::from_utf8(answer).unwrap_or_default());
-    if lines.len() != count {
-        return false;
-    }
-    // A text search rules out nearly all lines without parsing them.
-    let candidates = lines.into_iter().filter(|line| line.contains("\"error\""));
-    let mut refusals = candidates.filter_map(|line| serde_json::from_str::<LineProblem>(line).ok());
-    refusals.all(|refusal| refusal.error.status < 500)
-}
-
-fn lines_of(answer: &str) -> Vec<&str> {
-    answer.lines().filter(|line| !line.is_empty()).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use std::{
-        io::{self, Read as _, Write as _},
-        iter::repeat_n,
-        net::TcpListener,
-    };
-
-    use super::*;
-
-    /// Returns true if a submission outlasts nine refusals with this title.
-    async fn outlasts(title: &str, deadline: Duration) -> bool {
-        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let url = format!("http://{}", listener.local_addr().unwrap());
-        let body = format!(r#"{{"title":"{title}","detail":""}}"#);
-        let rest = format!("Content-Length: {}\r\nConnection: close\r\n\r\n{body}", body.len());
-        thread::spawn(move || {
-            for status in repeat_n("503 Busy", 9).chain(["200 OK"]) {
-                let (mut stream, _) = listener.accept().unwrap();
-                stream.read_exact(&mut [0]).unwrap();
-                write!(stream, "HTTP/1.1 {status}\r\n{rest}").unwrap();
-                // Closing with unread data would reset the connection.
-                let _ = io::copy(&mut stream, &mut io::sink());
-            }
-        });
-
-        post(Client::new(&url, Duration::from_mins(1)).unwrap(), 1, Vec::new(), deadline).await.is_ok()
-    }
-
-    #[tokio::test]
-    async fn an_import_waits_for_room_and_for_nothing_else() {
-        let seen = tokio::join!(
-            outlasts("overloaded", IMPORT_PATIENCE),
-            outlasts("overloaded", Duration::ZERO),
-            outlasts("no quorum", IMPORT_PATIENCE)
-        );
-        assert_eq!(seen, (true, false, false));
-    }
 }

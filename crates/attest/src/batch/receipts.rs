@@ -2,19 +2,18 @@
 
 use std::{collections::BTreeSet, path::PathBuf, time::Duration};
 
-use jurat_client::{LoggedReceipt, Problem, ReceiptChecker, Refusal};
+use jurat_client::{LoggedReceipt, ReceiptChecker};
 use jurat_log::{Attestation, Origin};
 use jurat_os::{
     files::{self, directory_of},
     threads::{busy_threads, in_parallel},
 };
-use serde::Deserialize;
 use tempfile::TempPath;
 
 use super::Prepared;
 use crate::{
     Council, Failure, Warning,
-    council::CheckedLog,
+    council::{CheckedLog, lines::LineProblem},
     place::{Fresh, Kept, Place},
 };
 
@@ -39,12 +38,6 @@ pub struct Saved {
     pub warnings: Vec<Warning>,
     /// The other files of a photo, each with its own copy of the receipt.
     pub other_sizes: Vec<Self>,
-}
-
-/// A line of the node's answer that is not a receipt.
-#[derive(Debug, Deserialize)]
-pub(super) struct LineProblem {
-    pub(super) error: Problem,
 }
 
 /// Returns true if a line of the node's answer refuses the signer's key, and so all its new statements.
@@ -114,28 +107,9 @@ fn draft(
     council: &Council,
     log: &CheckedLog,
 ) -> Result<Draft, Failure> {
-    let file = prepared.file.display();
-    let answer = match LoggedReceipt::of_line(line) {
-        Ok(line) => Ok(line),
-        Err(error) => match serde_json::from_str(line) {
-            // The other nodes have had their turn at an entry that may pass later.
-            Ok(LineProblem { error }) if error.may_pass() => {
-                return Err(Failure::from(Refusal::new(error, retry_after)).about(&file));
-            }
-            Ok(LineProblem { error }) => Err(Failure::from(Refusal::new(error, None))),
-            Err(_) => Err(Failure::BadResponse(format!("the node's answer makes no sense: {error}"))),
-        },
-    };
-    let mut check = |line: LoggedReceipt| {
-        let origin =
-            checker.check(&line, &prepared.attestation).map_err(Failure::CheckFailed)?.origin().clone();
-        log.check_receipt(&line).map(|()| (line, origin))
-    };
-    let mut accepted = answer.and_then(&mut check);
-    if accepted.is_err() && log.has_other_nodes() {
-        accepted = council.send(&prepared.attestation, log).and_then(check);
-    }
-    let (line, origin) = accepted.map_err(|failure| failure.about(&file))?;
+    let (line, origin) = council
+        .accept_line(line, &prepared.attestation, retry_after, checker, log)
+        .map_err(|failure| failure.about(&prepared.file.display()))?;
     let text = prepared.place.draft(&line.receipt).map_err(|failure| with_advice(failure, line.index))?;
     Ok(Draft { prepared, line, origin, text })
 }

@@ -49,7 +49,7 @@ impl NodeLog {
         let hashes: BTreeSet<_> = photos.iter().map(|photo| Hash::from_bytes(photo.pdq)).collect();
         let federation = self.federation_of(signer)?;
         let mut near = BTreeSet::new();
-        scan_photos_of(&*self.source, signer.key().into(), federation.as_ref(), &mut |rows| {
+        scan_photos_of(&self.lookup.node, signer.key().into(), federation.as_ref(), &mut |rows| {
             for row in rows.iter().filter(|row| row.index() < self.lookup.size()) {
                 let distance = hashes.iter().map(|hash| hash.distance(&row.hash())).min();
                 if let Some(distance @ ..=RELATED_DISTANCE) = distance {

@@ -13,7 +13,7 @@ use jurat_os::files;
 use jurat_text::names;
 use jurat_verify::{
     files::{
-        Evidence, PrivateFiles, parent,
+        Evidence, PrivateFiles, checksums, parent,
         sidecar::{RECEIPT_SUFFIX, Sidecar},
     },
     rules::{
@@ -27,13 +27,22 @@ use crate::{
     Digest, Failure,
     naming::SignedFile,
     place,
-    standing::{Found, Plain, caption_in},
+    standing::{Found, Plain, caption_in, public_files_in},
 };
 
 /// The meaning of a path.
 pub(super) enum Named {
+    Digest(Digest),
     Receipt(Box<HeldReceipt>),
     File(Box<AttestedFile>),
+}
+
+/// The evidence around some paths. Each directory is listed once for all of them.
+pub(super) struct Surroundings<'a> {
+    paths: &'a [&'a Path],
+    evidence: Evidence,
+    /// The private files among them, once a path has meant a file.
+    private: Option<Rc<PrivateFiles>>,
 }
 
 /// A file or folder, which may have changed or be gone, with the evidence around it.
@@ -45,7 +54,7 @@ pub(super) struct AttestedFile {
     pub(super) receipts: Vec<(PathBuf, Result<HeldReceipt, Failure>)>,
     /// The manifests of the folders above it that list its content, each with its receipts.
     pub(super) folders: Vec<(PathBuf, Vec<HeldReceipt>)>,
-    private: PrivateFiles,
+    private: Rc<PrivateFiles>,
 }
 
 /// A receipt. Nothing in it is verified yet.
@@ -60,13 +69,22 @@ pub(super) struct HeldReceipt {
     pub(super) is_finding: bool,
 }
 
+impl<'a> Surroundings<'a> {
+    pub(super) fn of(paths: &'a [&'a Path]) -> Self {
+        Self { paths, evidence: Evidence::default(), private: None }
+    }
+}
+
 impl Named {
-    pub(super) fn at(path: &Path) -> Result<Self, Failure> {
+    pub(super) fn at(path: &Path, around: &mut Surroundings<'_>) -> Result<Self, Failure> {
+        if let Some(digest) = checksums::typed(path) {
+            return Ok(Self::Digest(digest));
+        }
         if path.extension() == Some(RECEIPT_SUFFIX.as_ref()) {
             return HeldReceipt::read(path).map(|held| Self::Receipt(held.into()));
         }
 
-        let mut evidence = Evidence::default();
+        let Surroundings { paths, evidence, private } = around;
         let receipts = evidence.receipts_of(path);
         if receipts.is_empty() && path.is_dir() {
             let advice = match evidence.enclosing(path).first() {
@@ -86,12 +104,33 @@ impl Named {
                 Err(_) => {}
             }
         }
-        AttestedFile::read(path, receipts, &mut evidence).map(|file| Self::File(file.into()))
+        let private = private.get_or_insert_with(|| PrivateFiles::of_named(evidence, paths).into()).clone();
+        AttestedFile::read(path, receipts, evidence, private).map(|file| Self::File(file.into()))
+    }
+
+    /// Returns the first look-ups. They name only what the user has typed, or what the receipts at hand have published.
+    pub(super) fn needs(&self) -> Vec<Need> {
+        match self {
+            Self::Digest(digest) => vec![Need::Proof(*digest)],
+            Self::Receipt(held) => held.needs(&public_files_in(&held.attestation)),
+            Self::File(file) => {
+                let Some(digest) = file.digest else { return Vec::new() };
+                file.held()
+                    .filter(|held| held.publishes(&digest))
+                    .flat_map(|held| held.needs(&[digest]))
+                    .collect()
+            }
+        }
     }
 }
 
 impl AttestedFile {
-    fn read(path: &Path, receipts: Vec<PathBuf>, evidence: &mut Evidence) -> Result<Self, Failure> {
+    fn read(
+        path: &Path,
+        receipts: Vec<PathBuf>,
+        evidence: &mut Evidence,
+        private: Rc<PrivateFiles>,
+    ) -> Result<Self, Failure> {
         let digest = if path.is_file() { Some(files::digest(path)?) } else { None };
 
         let own = evidence.named(path, Path::new("")).manifests;
@@ -117,7 +156,6 @@ impl AttestedFile {
             }
         }
 
-        let private = PrivateFiles::of_named(evidence, &[path]);
         Ok(Self { path: path.into(), digest, receipts: receipts.collect(), folders, private })
     }
 
@@ -131,23 +169,22 @@ impl AttestedFile {
         let manifest = self.private.manifest_of_path(&self.path).or(self.private.manifest_of_content(digest));
         manifest.is_some() && !self.held().any(|held| held.publishes(digest))
     }
-
-    /// Returns the look-ups that follow from the receipts at hand. They name only what these receipts have published.
-    pub(super) fn needs(&self) -> Vec<Need> {
-        let Some(digest) = self.digest else { return Vec::new() };
-        let needs_of = |held: &HeldReceipt| {
-            [
-                Need::Proof(digest),
-                Need::Key(held.attestation.attestor().key().into()),
-                Need::List(withdrawal_subject(&held.attestation)),
-                Need::Entry(held.receipt.index().value()),
-            ]
-        };
-        self.held().filter(|held| held.publishes(&digest)).flat_map(needs_of).collect()
-    }
 }
 
 impl HeldReceipt {
+    /// Returns the look-ups for withdrawing the statement, as one about these files.
+    fn needs(&self, files: &[Digest]) -> Vec<Need> {
+        let key = self.attestation.attestor().key().into();
+        let mut needs = Vec::from_iter(files.iter().copied().map(Need::Proof));
+        needs.extend([
+            Need::Key(key),
+            Need::List(withdrawal_subject(&self.attestation)),
+            Need::Entry(self.receipt.index().value()),
+        ]);
+        needs.extend(PhotoStatement::parse(self.attestation.payload()).map(|_| Need::Photos(key)));
+        needs
+    }
+
     fn publishes(&self, digest: &Digest) -> bool {
         validate_attestation(&self.attestation).is_ok_and(|statement| statement.subject(digest).is_some())
     }

@@ -24,6 +24,7 @@ pub(super) fn is_wanted(output: Output) -> bool {
 
 pub(super) fn after_withdrawal(attester: &Attester, files: &[Digest], paths: &[PathBuf], output: Output) {
     print(&look_up(attester, files, output), paths, false, output);
+    mention_rest(files, output);
 }
 
 /// Prints nothing for files that have had no other caption.
@@ -35,9 +36,13 @@ pub(super) fn after_caption(attester: &Attester, files: &[Digest], paths: &[Path
     let mut authors = verdicts.iter().filter_map(|(_, verdict)| author_in(verdict));
     if authors.any(|author| !author.replaced.is_empty() || !author.withdrawals.is_empty()) {
         print(&verdicts, paths, true, output);
-        if files.len() > MAX_FILES {
-            output.say(&format!("these are the first {MAX_FILES} files; 'jurat verify' checks the others"));
-        }
+        mention_rest(files, output);
+    }
+}
+
+fn mention_rest(files: &[Digest], output: Output) {
+    if files.len() > MAX_FILES {
+        output.say(&format!("these are the first {MAX_FILES} files; 'jurat verify' checks the others"));
     }
 }
 

@@ -6,7 +6,7 @@ use std::{
 };
 
 use clap::{Args, builder::NonEmptyStringValueParser};
-use jurat_attest::{Attester, Digest, Target, Vkey, Warning, Withdrawal, Yank};
+use jurat_attest::{Attester, Digest, Submitted, Target, Vkey, Warning, Withdrawal, Yank};
 use jurat_log::Receipt;
 use jurat_text::{Command, names};
 use jurat_verify::rules::shortened;
@@ -195,17 +195,39 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
         check_place(out, latest)?;
     }
 
-    let consent = if is_offer_taken { Consent::Given } else { Consent::Needed };
-    submit(&attester, (path, withdrawal), consent, request, output)
+    warn_ahead(&withdrawal, output);
+    if !is_offer_taken && !withdrawal.targets.is_empty() {
+        if readers_view::is_wanted(output) || can_ask() {
+            warn_of_old_captions(&withdrawal, output);
+        }
+        confirm(&announce(&withdrawal))?;
+    }
+    let mut concerned = Concerned::default();
+    concerned.add(path, &withdrawal);
+    let result = report(withdrawal.send(), (path, ""), request, output);
+    concerned.show(&attester, output);
+    result
 }
 
-/// Whether the user has agreed to a withdrawal.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Consent {
-    Needed,
-    Given,
-    /// It was given for a list of files, so each result names its own.
-    GivenForAll,
+/// The files whose verdicts a person is shown afterwards, and the paths that may be theirs.
+#[derive(Default)]
+struct Concerned {
+    digests: Vec<Digest>,
+    paths: Vec<PathBuf>,
+}
+
+impl Concerned {
+    fn add(&mut self, path: &Path, withdrawal: &Withdrawal<'_>) {
+        self.digests.extend(&withdrawal.files);
+        self.paths.extend(withdrawal.receipts.iter().map(|receipt| receipt.with_extension("")));
+        self.paths.push(path.into());
+    }
+
+    fn show(&self, attester: &Attester, output: Output) {
+        if readers_view::is_wanted(output) {
+            readers_view::after_withdrawal(attester, &self.digests, &self.paths, output);
+        }
+    }
 }
 
 /// Withdraws several files after one question. A failure doesn't stop the others, since each is a bad download.
@@ -220,20 +242,26 @@ fn withdraw_all(
     confirm(&format!("{whose} statements about these will be withdrawn, publicly:\n{}", list.join("\n")))?;
 
     let mut failures = Vec::new();
-    for path in paths {
-        // Each is prepared after the one before is logged, so that a folder's withdrawn manifest no longer counts.
-        let withdrawal = if request.arguments.colleagues {
-            attester.prepare_retraction(path, &request.arguments.reason)
-        } else {
-            attester.prepare_withdrawal(path, &request.arguments.reason)
-        };
-        let result =
-            withdrawal.and_then(|it| submit(attester, (path, it), Consent::GivenForAll, request, output));
+    let mut concerned = Concerned::default();
+    let each = |path: &Path, submitted: Result<Submitted<'_>, Failure>| {
+        let label = names::shown(path) + ": ";
+        let result = submitted.and_then(|submitted| {
+            warn_ahead(submitted.withdrawal(), output);
+            concerned.add(path, submitted.withdrawal());
+            report(submitted, (path, &label), request, output)
+        });
         if let Err(failure) = result {
-            output.complain(&format!("{}: {failure}", names::shown(path)));
+            output.complain(&format!("{label}{failure}"));
             failures.push(failure);
         }
+    };
+    if request.arguments.colleagues {
+        attester.retract_many(paths, &request.arguments.reason, each);
+    } else {
+        attester.withdraw_many(paths, &request.arguments.reason, each);
     }
+    concerned.show(attester, output);
+
     let summary = format!("{} of {} files were not fully withdrawn", failures.len(), paths.len());
     match failures.as_slice() {
         [] => Ok(()),
@@ -242,52 +270,50 @@ fn withdraw_all(
     }
 }
 
-fn submit(
-    attester: &Attester,
-    (path, withdrawal): (&Path, Withdrawal<'_>),
-    consent: Consent,
-    request: &WithdrawalRequest<'_>,
-    output: Output,
-) -> Result<(), Failure> {
-    let is_for_person = readers_view::is_wanted(output);
-    let is_partial = withdrawal.is_partial();
-    let needs_admin = withdrawal.needs_admin;
-    let digests = withdrawal.files.clone();
-    let own = withdrawal.signer();
-    // The work that is left comes last, where nobody takes the result for the end of it.
-    let (standing, mut others): (Vec<_>, Vec<_>) = withdrawal.warnings.iter().cloned().partition(|warning| {
-        matches!(
-            warning,
-            Warning::StillStands { .. }
-                | Warning::OtherPhoto { .. }
-                | Warning::LookAlike { .. }
-                | Warning::ListedInFolder(_)
-        )
-    });
-    let receipts = withdrawal.receipts.clone();
-    if is_for_person {
+/// Returns true if a warning names work that is left. It comes last, where nobody takes the result for the end of it.
+const fn is_left_to_do(warning: &Warning) -> bool {
+    matches!(
+        warning,
+        Warning::StillStands { .. }
+            | Warning::OtherPhoto { .. }
+            | Warning::LookAlike { .. }
+            | Warning::ListedInFolder(_)
+    )
+}
+
+fn warn_ahead(withdrawal: &Withdrawal<'_>, output: Output) {
+    let mut warnings: Vec<_> = withdrawal.warnings.iter().filter(|it| !is_left_to_do(it)).collect();
+    if readers_view::is_wanted(output) {
         // Each caption of a photo would repeat this.
-        others.dedup_by(|one, other| {
+        warnings.dedup_by(|one, other| {
             matches!((one, other), (Warning::SeveralFiles(_), Warning::SeveralFiles(_)))
         });
     }
-    output.complain_of(others.iter().map(ToString::to_string));
+    output.complain_of(warnings.iter().map(ToString::to_string));
+}
+
+/// Prints what was logged, each line after the `label`, and the work that is left.
+fn report(
+    submitted: Submitted<'_>,
+    (path, label): (&Path, &str),
+    request: &WithdrawalRequest<'_>,
+    output: Output,
+) -> Result<(), Failure> {
+    let withdrawal = submitted.withdrawal();
+    let names_admin = withdrawal.needs_admin && (withdrawal.is_partial() || readers_view::is_wanted(output));
+    let first_file = withdrawal.files.first().copied();
+    let own = withdrawal.signer();
+    let standing: Vec<_> = withdrawal.warnings.iter().filter(|it| is_left_to_do(it)).cloned().collect();
+    let receipts = withdrawal.receipts.clone();
     let are_several = withdrawal.targets.len() > 1;
     let words = |target: &Target| match &target.caption {
         Some(caption) if are_several => format!("\n  caption  {}", shortened(caption)),
         _ => String::new(),
     };
-    if consent == Consent::Needed && !withdrawal.targets.is_empty() {
-        if is_for_person || can_ask() {
-            warn_of_old_captions(&withdrawal, output);
-        }
-        confirm(&announce(&withdrawal))?;
-    }
 
     let latest = withdrawal.targets.last().map(|target| target.index);
     let mut receipt_of_latest = None;
-    let label = if consent == Consent::GivenForAll { names::shown(path) + ": " } else { String::new() };
-    let submitted = withdrawal.submit(|target, logged| {
+    let result = submitted.finish(|target, logged| {
         let withdrawn = Logged {
             file: path.to_string_lossy().into(),
             withdrawn_index: target.index,
@@ -309,7 +335,6 @@ fn submit(
         });
         receipt_of_latest = (Some(target.index) == latest).then_some(logged.receipt);
     });
-    let names_admin = needs_admin && (is_partial || is_for_person);
     // Each caption of another photo would repeat its line.
     let mut originals = BTreeSet::new();
     let lines = standing.iter().filter(|warning| match warning {
@@ -341,14 +366,10 @@ fn submit(
     if names_admin {
         output.complain(&format!(
             "to retract it for the whole federation, an admin runs:{}",
-            admins_command(request, digests.first(), path).line()
+            admins_command(request, first_file.as_ref(), path).line()
         ));
     }
-    if is_for_person {
-        let paths = receipts.iter().map(|receipt| receipt.with_extension("")).chain([path.to_owned()]);
-        readers_view::after_withdrawal(attester, &digests, &paths.collect::<Vec<_>>(), output);
-    }
-    submitted
+    result
 }
 
 /// Prepares the withdrawal. Also returns true if the user has agreed to a wider one than the command line asks for.

@@ -17,6 +17,7 @@ use jurat_http::{
     Lane, Problem, Reads,
     headers::{BRIEF, OCTETS},
 };
+use jurat_trust::KeyBytes;
 use serde::Deserialize;
 
 use self::collector::{Collector, Turn};
@@ -53,6 +54,7 @@ pub(crate) struct Fields {
     held: Option<String>,
     trees: Option<String>,
     council: Option<String>,
+    photos: Option<String>,
     size: Option<u64>,
     witnessed: Option<String>,
     undated: Option<String>,
@@ -72,6 +74,9 @@ impl Fields {
             held: list("held", self.held.as_deref(), EvidenceQuery::MAX_INDEXES)?,
             trees: list("trees", self.trees.as_deref(), EvidenceQuery::MAX_TREES)?,
             council: list("council", self.council.as_deref(), 1)?.pop(),
+            photos: list("photos", self.photos.as_deref(), 1)?
+                .pop()
+                .map(|key: Digest| KeyBytes(*key.as_bytes())),
             size: self.size,
             witnessed: self.witnessed.is_some(),
             undated: self.undated.is_some(),

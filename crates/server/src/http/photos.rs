@@ -52,24 +52,32 @@ async fn page(kind: PhotoKind, log: LogView, reads: Reads, query: Fields) -> Res
     let Query(fields) =
         query.map_err(|error| Problem::new(StatusCode::BAD_REQUEST, "not a query", error.body_text()))?;
     let (keys, after) = parse(&fields)?;
-    let from = after.map_or(0, |after| after.size_through().value()).max(log.minimum_index.value());
-
     let read = move || {
         catch_up(&log)?;
-        let withheld = log.withheld()?;
-        let size = log.reader.public_size();
-        let is_served = |index| {
-            LeafIndex::new(index).is_ok_and(|index| size.contains(index) && !withheld.0.contains_key(&index))
-        };
-        let page: Vec<u8> =
-            log.photos.page(kind, &keys, from, is_served).iter().flat_map(|row| row.to_bytes()).collect();
+        let page = rows_of(&log, kind, &keys, after)?;
         Ok(([(header::CONTENT_TYPE, OCTETS), (header::CACHE_CONTROL, BRIEF)], page).into_response())
     };
     reads.run(Lane::Page, read).await
 }
 
+/// Returns the body of a page.
+pub(super) fn rows_of(
+    log: &LogView,
+    kind: PhotoKind,
+    keys: &BTreeSet<KeyBytes>,
+    after: Option<LeafIndex>,
+) -> Result<Vec<u8>, Problem> {
+    let from = after.map_or(0, |after| after.size_through().value()).max(log.minimum_index.value());
+    let withheld = log.withheld()?;
+    let size = log.reader.public_size();
+    let is_served = |index| {
+        LeafIndex::new(index).is_ok_and(|index| size.contains(index) && !withheld.0.contains_key(&index))
+    };
+    Ok(log.photos.page(kind, keys, from, is_served).iter().flat_map(|row| row.to_bytes()).collect())
+}
+
 /// Refuses to answer from lists that are behind, since a reader would take them for complete.
-fn catch_up(log: &LogView) -> Result<(), Problem> {
+pub(super) fn catch_up(log: &LogView) -> Result<(), Problem> {
     if log.photos.catch_up().map_err(|error| Problem::internal(&error))? {
         return Ok(());
     }

@@ -3,12 +3,11 @@
 use std::collections::BTreeSet;
 
 use jurat_api::{MAX_PHOTO_KEYS, PHOTO_PAGE_ROWS, PhotoKind, PhotoList, PhotoSigner, PhotoSigners};
-use jurat_crypto::Digest;
 use jurat_log::{Checkpoint, MAX_NOTE_BYTES, Note, lookup::LOOKUP_RUN};
 use jurat_photo::{Row, Rows};
 use jurat_trust::{FederationId, KeyBytes};
 
-use crate::{Failure, Source};
+use crate::{Failure, Source, source::lookup::Node};
 
 /// Maximum size of the list of signers, and of a published list, in bytes.
 const MAX_FILE_BYTES: usize = 16 << 20;
@@ -50,20 +49,14 @@ fn read_signers(source: &dyn Source) -> Result<Option<PhotoSigners>, Failure> {
 
 /// Shows the rows of the photos of a key and its federation to `visit`. Nothing in them is proven.
 pub fn scan_photos_of(
-    node: &dyn Source,
+    node: &Node,
     key: KeyBytes,
     federation: Option<&FederationId>,
     visit: &mut dyn FnMut(Rows<'_>),
 ) -> Result<usize, Failure> {
-    let hints =
-        signers(node)?.ok_or_else(|| Failure::Unsupported("the node serves no lists of photos".into()))?;
-    let colleagues = hints.signers.iter().filter(|signer| Some(&signer.federation) == federation);
-    read(node, &hints, PhotoKind::Photo, &colleagues.filter_map(key_of).chain([key]).collect(), visit)
-}
-
-pub(super) fn key_of(signer: &PhotoSigner) -> Option<KeyBytes> {
-    // A key is spelt like a digest.
-    Some(KeyBytes(*signer.key.parse::<Digest>().ok()?.as_bytes()))
+    let hints = signers(node.source())?
+        .ok_or_else(|| Failure::Unsupported("the node serves no lists of photos".into()))?;
+    read(node.source(), &hints, PhotoKind::Photo, &hints.with_colleagues(key, federation), visit)
 }
 
 /// Shows the rows of some keys to `visit`, and returns their number.
@@ -76,7 +69,8 @@ pub(super) fn read(
 ) -> Result<usize, Failure> {
     let mut download = Download { source, visit, requests: 0, rows: 0 };
     if hints.published {
-        let named: BTreeSet<_> = hints.of(kind).unwrap_or_default().iter().filter_map(key_of).collect();
+        let named: BTreeSet<_> =
+            hints.of(kind).unwrap_or_default().iter().filter_map(PhotoSigner::key_bytes).collect();
         keys.iter().try_for_each(|key| download.files_of(kind.of(*key), named.contains(key)))?;
     } else {
         let keys: Vec<_> = keys.iter().copied().collect();
@@ -95,11 +89,9 @@ struct Download<'a> {
 impl Download<'_> {
     fn pages_of(&mut self, kind: PhotoKind, keys: &[KeyBytes]) -> Result<(), Failure> {
         let route = kind.route();
-        let query = keys.iter().map(|key| format!("key={key}")).collect::<Vec<_>>().join("&");
         let mut after = None;
         loop {
-            let from = after.map_or_else(String::new, |after: u64| format!("&after={after}"));
-            let page = self.get(&format!("{route}?{query}{from}"), PHOTO_PAGE_ROWS * Row::BYTES)?;
+            let page = self.get(&kind.page_path(keys, after), PHOTO_PAGE_ROWS * Row::BYTES)?;
             let page = page.ok_or_else(|| Failure::Unsupported(format!("it does not serve {route}")))?;
             let rows = self.show(&page)?;
             if rows.len() < PHOTO_PAGE_ROWS {

@@ -63,7 +63,10 @@ impl PhotoSource {
                 || signer.successors.iter().any(|key| pinned.contains(key))
                 || (signer.admitted && !verifier.trusts_anybody())
         });
-        hinted.filter_map(lists::key_of).chain(verifier.criteria.pinned_keys().iter().copied()).collect()
+        hinted
+            .filter_map(PhotoSigner::key_bytes)
+            .chain(verifier.criteria.pinned_keys().iter().copied())
+            .collect()
     }
 
     /// Makes the rows from the entries, for a copy of a log whose lists are missing or behind.

@@ -49,6 +49,8 @@ pub enum Need {
     Start,
     /// The receipt of the entry with a leaf hash.
     Receipt(Digest),
+    /// The lists of the photos of a key and its federation.
+    Photos(KeyBytes),
 }
 
 impl Need {

@@ -10,7 +10,7 @@ use std::{
 
 use data_encoding::BASE64;
 use jurat_api::{
-    PhotoStatement,
+    MAX_PHOTO_KEYS, PhotoKind, PhotoSigners, PhotoStatement,
     evidence::{
         CERTIFIED_PATH, COUNCIL_PATH, EvidenceQuery, LIST_PAGE, WITNESSED_PATH, entry_part, entry_path,
         list_path, proof_path, receipt_path, tiles_above, write_part,
@@ -22,12 +22,15 @@ use jurat_council::standing::{standing_in, standing_subject};
 use jurat_crypto::Digest;
 use jurat_http::Problem;
 use jurat_log::{Entry, LeafIndex, StandingEntry, TileCoord, TreeSize, leaf_hash, withdrawal_subject};
-use jurat_trust::standing::{Standing, Topic};
+use jurat_trust::{
+    KeyBytes,
+    standing::{Standing, Topic},
+};
 use serde::Serialize;
 
 use super::HasEvidence;
 use crate::{
-    http::{LogView, PAGE_BYTES, subjects::problem},
+    http::{LogView, PAGE_BYTES, photos, subjects::problem},
     search::{Search, search_without},
     subjects::{NoProof, Prover},
 };
@@ -82,6 +85,8 @@ pub(super) struct Collector<N> {
     sends_receipts: bool,
     sends_tiles: bool,
     steps: VecDeque<Step>,
+    /// The key whose author's lists of photos are still to be added. They come last, in a long turn.
+    photos: Option<KeyBytes>,
     planned: HashSet<Step>,
     sent: BTreeSet<LeafIndex>,
     /// The bytes of entries that were read, and sent earlier or not at all.
@@ -105,6 +110,7 @@ impl<N: HasEvidence> Collector<N> {
             sends_receipts: !query.undated,
             sends_tiles: query.size.is_none() || !query.trees.is_empty(),
             steps: VecDeque::new(),
+            photos: query.photos,
             planned: HashSet::new(),
             sent: BTreeSet::new(),
             unsent_bytes: 0,
@@ -177,11 +183,18 @@ impl<N: HasEvidence> Collector<N> {
                 Step::Tile(tile) => self.add_tile(tile)?,
             }
         }
+        if turn == Turn::Long
+            && !self.is_done()
+            && is_wanted()
+            && let Some(key) = self.photos.take()
+        {
+            self.add_photos(key)?;
+        }
         Ok(())
     }
 
     pub(super) fn is_done(&self) -> bool {
-        self.steps.is_empty() || self.is_full() || self.costly >= MAX_COSTLY
+        (self.steps.is_empty() && self.photos.is_none()) || self.is_full() || self.costly >= MAX_COSTLY
     }
 
     pub(super) fn response(&self) -> &[u8] {
@@ -351,6 +364,24 @@ impl<N: HasEvidence> Collector<N> {
         let Some(receipt) = receipt.filter(|receipt| !receipt.is_refused) else { return Ok(()) };
         self.plan_tree(receipt.log_size);
         self.add_json(&receipt_path(leaf), &receipt)
+    }
+
+    /// Adds the signers of photos and the first page of an author's rows, unless the lists are behind.
+    fn add_photos(&mut self, key: KeyBytes) -> Result<(), Problem> {
+        if photos::catch_up(&self.log).is_err() {
+            return Ok(());
+        }
+        let hints = self.log.photos.signers();
+        self.add_json(PhotoSigners::PATH, &hints)?;
+
+        let own = hints.signers.iter().find(|signer| signer.key_bytes() == Some(key));
+        let keys = hints.with_colleagues(key, own.map(|signer| &signer.federation));
+        let keys = keys.into_iter().take(MAX_PHOTO_KEYS).collect();
+        if !self.is_full() {
+            let rows = photos::rows_of(&self.log, PhotoKind::Photo, &keys, None)?;
+            write_part(&mut self.response, &PhotoKind::Photo.page_path(&keys, None), &rows);
+        }
+        Ok(())
     }
 }
 

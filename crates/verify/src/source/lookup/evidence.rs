@@ -2,7 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use jurat_api::evidence::{EvidenceQuery, entry_path, proof_path, receipt_path};
+use jurat_api::{
+    PhotoSigners,
+    evidence::{EvidenceQuery, entry_path, proof_path, receipt_path},
+};
 use jurat_council::standing::standing_subject;
 use jurat_crypto::Digest;
 use jurat_trust::standing::Topic;
@@ -17,7 +20,7 @@ impl Need {
             Self::Proof(subject) | Self::List(subject) | Self::Dated(subject) => Some(subject),
             Self::Key(key) => Some(standing_subject(&Topic::Key(key))),
             Self::Start => Some(standing_subject(&Topic::Start)),
-            Self::Entry(_) | Self::Held(_) | Self::Tree(_) | Self::Receipt(_) => None,
+            Self::Entry(_) | Self::Held(_) | Self::Tree(_) | Self::Receipt(_) | Self::Photos(_) => None,
         }
     }
 
@@ -26,6 +29,7 @@ impl Need {
         match self {
             Self::Entry(index) | Self::Held(index) => cache.has(&entry_path(index, size)),
             Self::Receipt(leaf) => cache.has(&receipt_path(&leaf)),
+            Self::Photos(_) => cache.has(PhotoSigners::PATH),
             _ => self.subject().is_some_and(|subject| cache.has(&proof_path(&subject, size))),
         }
     }
@@ -34,7 +38,7 @@ impl Need {
 /// Divides some needs among requests. Neighbours stay together, since the answer to one often includes the next.
 pub(super) fn queries(needs: &[Need], size: Option<u64>) -> Vec<EvidenceQuery> {
     let empty = EvidenceQuery { size, undated: true, ..EvidenceQuery::default() };
-    let mut all = Vec::new();
+    let mut all: Vec<EvidenceQuery> = Vec::new();
     let mut query = empty.clone();
     let mut seen = BTreeSet::new();
     for need in needs {
@@ -52,6 +56,8 @@ pub(super) fn queries(needs: &[Need], size: Option<u64>) -> Vec<EvidenceQuery> {
             Need::Entry(index) => query.entries.push(index),
             Need::Held(index) => query.held.push(index),
             Need::Receipt(leaf) => query.receipts.push(leaf),
+            // The lists can fill a response, so only one request asks for them.
+            Need::Photos(key) if all.iter().all(|it| it.photos.is_none()) => query.photos = Some(key),
             _ => query.subjects.extend(need.subject().filter(|subject| seen.insert(*subject))),
         }
     }

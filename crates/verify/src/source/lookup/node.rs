@@ -12,7 +12,7 @@ use serde::de::DeserializeOwned;
 use std::collections::VecDeque;
 
 use crate::{
-    Failure,
+    Failure, Source,
     rules::answers::{
         limits::MAX_LISTED,
         proofs::{entries_in, nonsense},
@@ -75,6 +75,10 @@ impl Node {
     /// Wraps a source. Nothing is sent yet.
     pub fn new(source: SharedSource) -> Self {
         Self { source, reads_whole_lists: false }
+    }
+
+    pub(crate) fn source(&self) -> &dyn Source {
+        &*self.source
     }
 
     /// Requests a path, and parses the JSON. The response is not verified.

@@ -1,7 +1,7 @@
 //! Requests for responses that are about to be needed. They only fill the cache, so each response is still
 //! checked where it is used.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
 
 use jurat_api::evidence::{EvidenceQuery, tiles_above};
 use jurat_council::standing::standing_subject;
@@ -44,6 +44,7 @@ impl Need {
             Self::Key(key) => vec![Prefetch::Key(key)],
             Self::Start => vec![Prefetch::Proof(standing_subject(&Topic::Start))],
             Self::Receipt(leaf) => vec![Prefetch::Receipt(leaf)],
+            Self::Photos(_) => Vec::new(),
         }
     }
 }
@@ -56,6 +57,12 @@ enum Prefetch {
     List(Digest),
     Key(KeyBytes),
     Receipt(Digest),
+}
+
+/// One of the requests that are sent side by side to a node that offers evidence.
+enum Request {
+    Evidence(EvidenceQuery),
+    Tile(TileCoord),
 }
 
 impl Prefetch {
@@ -106,17 +113,19 @@ impl Lookup {
 
     /// Asks all questions in a few requests. The tiles go singly beside them, so that none comes twice.
     fn fetch_evidence(&self, cache: &Cache, needs: &[Need]) {
-        let trees = needs.iter().filter(|need| matches!(need, Need::Tree(_)));
-        let tiles: BTreeSet<_> = trees.flat_map(|need| need.requests(self.log.size())).collect();
+        let trees =
+            needs.iter().filter_map(|need| if let Need::Tree(size) = need { Some(*size) } else { None });
+        let tiles =
+            BTreeSet::from_iter(trees).into_iter().flat_map(|tree| tiles_above(tree, self.log.size()));
+        let mut seen = HashSet::new();
+        let tiles = tiles.filter(|tile| tile.is_full() && seen.insert(*tile) && !cache.has(&tile.path()));
         let queries = evidence::queries(needs, Some(self.size()));
-        let mut requests: Vec<Result<EvidenceQuery, Prefetch>> = queries.into_iter().map(Ok).collect();
-        requests.extend(tiles.into_iter().filter(|tile| !tile.is_in(cache)).map(Err));
+        let requests = queries.into_iter().map(Request::Evidence).chain(tiles.map(Request::Tile)).collect();
 
         let tiles = &self.log.source;
-        let succeeds = |request: &Result<_, _>| match request {
-            Ok(query) => !cache.offers_evidence() || cache.ask_for_evidence(query).is_ok(),
-            Err(Prefetch::Tile { path, limit }) => tiles.clone().fetch(path, *limit).is_ok(),
-            Err(_) => true,
+        let succeeds = |request: &Request| match request {
+            Request::Evidence(query) => !cache.offers_evidence() || cache.ask_for_evidence(query).is_ok(),
+            Request::Tile(tile) => tiles.clone().fetch(&tile.path(), TILE_BYTES).is_ok(),
         };
         let successes = in_parallel(OPEN_REQUESTS, requests, |some| vec![some.iter().all(succeeds)]);
         self.has_prefetch_failed.set(successes.contains(&false));
