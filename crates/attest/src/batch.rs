@@ -66,6 +66,8 @@ pub(crate) struct Prepared {
     discreet: Option<Attestation>,
     /// The withdrawals that it overrules, if it is a manifest or they are those of manifests.
     pub(crate) revivals: Vec<Warning>,
+    /// True if this run has found the statement in the log, with nothing that withdraws or corrects it.
+    pub(crate) stands_alone: bool,
 }
 
 impl Prepared {
@@ -79,6 +81,7 @@ impl Prepared {
             replaced: Vec::new(),
             discreet: None,
             revivals: Vec::new(),
+            stands_alone: false,
         }
     }
 

@@ -13,17 +13,13 @@ mod look_alikes;
 pub(crate) mod past;
 mod reader;
 mod recent;
+mod repetitions;
 pub(crate) mod replacements;
 pub(crate) mod retractions;
 mod suspects;
 mod undecided;
 
-use std::{
-    cell::OnceCell,
-    collections::BTreeSet,
-    path::{Path, PathBuf},
-    sync::Arc,
-};
+use std::{cell::OnceCell, collections::BTreeSet, sync::Arc};
 
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::{Attestation, Origin, Subject, validate_attestation, withdrawal_subject};
@@ -35,11 +31,15 @@ use jurat_verify::{
 use serde::Deserialize;
 
 use self::gaps::{Gaps, Hidden};
-pub(crate) use self::{deadline::Deadline, gaps::NodeAnswer, reader::Reader, recent::Recent};
-use crate::{Anchor, Council, Failure, Warning};
+pub(crate) use self::{
+    deadline::Deadline,
+    gaps::NodeAnswer,
+    reader::Reader,
+    recent::Recent,
+    repetitions::{Repetition, Repetitions},
+};
+use crate::{Anchor, Failure};
 
-/// Maximum number of repeated statements that are looked up.
-const MAX_LOOKUPS: usize = 32;
 const INCOMPLETE_LIST: &str = "the node's list is incomplete";
 
 /// The log as one node shows it.
@@ -219,102 +219,5 @@ impl NodeLog {
             listed.found.push(Found { index, attestation, caption });
         }
         Ok(())
-    }
-
-    /// Returns the reason why a repeated statement doesn't count as a new one would.
-    fn flaw_of(
-        &self,
-        Repetition { file, index, attestation }: &Repetition,
-    ) -> Result<Option<Warning>, Failure> {
-        let file = file.clone();
-        let withdrawal = self.lookup.withdrawal(attestation);
-        match withdrawal.status {
-            WithdrawalStatus::Withdrawn => return Ok(Some(Warning::Withdrawn { file })),
-            WithdrawalStatus::Unknown => return Err(Failure::Incomplete(withdrawal.describe())),
-            WithdrawalStatus::NotWithdrawn => {}
-        }
-        if let Some(correction) = self.correction_of(&file, *index, attestation)? {
-            return Ok(Some(correction));
-        }
-        let key = self.lookup.standing(attestation.attestor().key(), *index, None);
-        let was_enrolled_later = key.is_some_and(|key| key.enrolled_later);
-        Ok(was_enrolled_later.then_some(Warning::BeforeEnrolment { file }))
-    }
-
-    /// Returns a warning if the author has given a file other words since a statement, or may have.
-    fn correction_of(
-        &self,
-        file: &Path,
-        index: u64,
-        attestation: &Attestation,
-    ) -> Result<Option<Warning>, Failure> {
-        let Some(Plain { digests, caption }) = Plain::of(attestation) else { return Ok(None) };
-        let Some(digest) = digests.first() else { return Ok(None) };
-        let authorship = self.authorship(digest, attestation.attestor());
-        let file = file.into();
-        if let Some(current) = authorship.current().filter(|it| it.index > index && it.caption != caption) {
-            return Ok(Some(Warning::Corrected { file, by: current.index }));
-        }
-        match caption.and_then(|caption| authorship.undecided_after(&caption)) {
-            Some(index) => Ok(Some(Warning::StaysUndecided { file, index })),
-            None => authorship.gaps.reason.map_or(Ok(None), Err),
-        }
-    }
-}
-
-/// A statement that the log had already. The answer to it is the old receipt, which looks like a success.
-pub(crate) struct Repetition {
-    pub(crate) file: PathBuf,
-    pub(crate) index: u64,
-    pub(crate) attestation: Attestation,
-}
-
-/// The first repetitions of a submission, and the number of the others.
-#[derive(Default)]
-pub(crate) struct Repetitions {
-    first: Vec<Repetition>,
-    others: usize,
-}
-
-impl Repetitions {
-    pub(crate) fn add(&mut self, repetition: Repetition) {
-        if self.first.len() < MAX_LOOKUPS {
-            self.first.push(repetition);
-        } else {
-            self.others += 1;
-        }
-    }
-
-    /// Asks the log what has become of the statements.
-    pub(crate) fn look_up(self, council: &Council) -> Vec<Warning> {
-        if self.first.is_empty() {
-            return Vec::new();
-        }
-        let reader =
-            Reader::of(council).holding(self.first.iter().map(|it| (it.index, it.attestation.clone())));
-        let needs = self.first.iter().flat_map(|Repetition { index, attestation, .. }| {
-            let file = Plain::of(attestation).and_then(|plain| plain.digests.first().copied());
-            [Need::Entry(*index), Need::List(withdrawal_subject(attestation))]
-                .into_iter()
-                .chain(file.map(Need::Proof))
-        });
-        let mut needs: Vec<_> = needs.collect();
-
-        let mut warnings = Vec::new();
-        let mut unknown = self.others;
-        for repetition in &self.first {
-            let ask = |log: &NodeLog| {
-                log.lookup.prefetch(std::mem::take(&mut needs));
-                log.flaw_of(repetition)
-            };
-            match reader.read(ask, |_| true) {
-                Ok(flaw) => warnings.extend(flaw),
-                Err(_) => unknown += 1,
-            }
-        }
-        if unknown > 0 {
-            warnings.push(Warning::NotLookedUp(unknown));
-        }
-        warnings
     }
 }

@@ -21,14 +21,13 @@ use std::{
 };
 
 use jurat_client::RefusalKind;
-use jurat_log::Attestation;
 use jurat_os::descriptors::lacks_descriptors;
 use jurat_verify::source::Pending;
 
 use super::{
-    Pause, Prepared, Saved,
+    Pause, Prepared,
     pause::Busy,
-    receipts::{self, Draft},
+    receipts::{self, Draft, Placed},
     rounds::Rounds,
 };
 use crate::{
@@ -76,7 +75,7 @@ struct Drafts {
     busy: Busy,
 }
 
-type Outcomes = Vec<Result<(Saved, Attestation), Failure>>;
+type Outcomes = Vec<Result<Placed, Failure>>;
 
 /// The results so far.
 #[derive(Default)]
@@ -290,7 +289,7 @@ impl<'a> Pipeline<'a> {
         let mut receipts = Vec::with_capacity(outcomes.len());
         for outcome in outcomes {
             match outcome {
-                Ok((mut saved, attestation)) => {
+                Ok(Placed { mut saved, attestation, stands_alone }) => {
                     self.reporter.warn_of(std::mem::take(&mut saved.warnings));
                     for size in &mut saved.other_sizes {
                         self.reporter.warn_of(std::mem::take(&mut size.warnings));
@@ -298,7 +297,12 @@ impl<'a> Pipeline<'a> {
                     let index = saved.logged.index;
                     self.council.recent.note_entry(index, &attestation);
                     if self.log.had(index) {
-                        tally.repetitions.add(Repetition { file: saved.file.clone(), index, attestation });
+                        let repetition = Repetition { file: saved.file.clone(), index, attestation };
+                        if stands_alone {
+                            tally.repetitions.add_standing(repetition);
+                        } else {
+                            tally.repetitions.add(repetition);
+                        }
                     }
                     receipts.push(saved);
                 }

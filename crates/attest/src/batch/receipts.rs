@@ -56,6 +56,14 @@ pub(super) struct Draft {
     text: Option<TempPath>,
 }
 
+/// A receipt in its place, with its statement.
+pub(super) struct Placed {
+    pub(super) saved: Saved,
+    pub(super) attestation: Attestation,
+    /// See [`Prepared::stands_alone`].
+    pub(super) stands_alone: bool,
+}
+
 /// Checks many receipts, and writes each beside its place.
 pub(super) fn draft_all(
     chunk: Vec<Prepared>,
@@ -73,11 +81,11 @@ pub(super) fn draft_all(
     })
 }
 
-/// Syncs drafts and puts them in their places. Returns the result of each, with its attestation.
+/// Syncs drafts and puts them in their places. Returns the result of each.
 pub(super) fn keep_all(
     drafts: Vec<Result<Draft, Failure>>,
     log: &CheckedLog,
-) -> Vec<Result<(Saved, Attestation), Failure>> {
+) -> Vec<Result<Placed, Failure>> {
     // One sync for many files takes about as long as one for a single file.
     let directories = drafts.iter().flatten().filter_map(|draft| Some(directory_of(draft.text.as_deref()?)));
     let are_synced = drafts.len() > WRITERS && files::sync_file_systems(directories).unwrap_or(false);
@@ -115,13 +123,13 @@ fn draft(
 }
 
 /// Puts a receipt in its place.
-fn keep(draft: Draft, is_synced: bool, log: &CheckedLog) -> Result<(Saved, Attestation), Failure> {
+fn keep(draft: Draft, is_synced: bool, log: &CheckedLog) -> Result<Placed, Failure> {
     let Draft { prepared, line, origin, text } = draft;
     let synced = match &text {
         Some(text) if !is_synced => files::sync(text).map_err(|error| files::unwritable(text, &error)),
         _ => Ok(()),
     };
-    let Prepared { file, place, attestation, sizes, mut changed, .. } = prepared;
+    let Prepared { file, place, attestation, sizes, mut changed, stands_alone, .. } = prepared;
     synced.map_err(|failure| with_advice(failure.into(), line.index))?;
 
     let anchor = log.anchor.as_ref();
@@ -141,7 +149,7 @@ fn keep(draft: Draft, is_synced: bool, log: &CheckedLog) -> Result<(Saved, Attes
         saved.other_sizes.push(Saved { changed, ..save(file, place, None)? });
     }
     saved.changed = changed;
-    Ok((saved, attestation))
+    Ok(Placed { saved, attestation, stands_alone })
 }
 
 impl Saved {

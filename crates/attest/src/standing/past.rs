@@ -173,6 +173,12 @@ impl Past {
         self.same_as(new).is_some()
     }
 
+    /// Returns true if a statement is proven to stand, and to be its author's only one about its files.
+    pub(super) fn has_only(&self, new: &Attestation) -> bool {
+        let is_it = |it: &Authored| it.state == AuthoredStatus::Stands && it.found.attestation == *new;
+        self.is_complete() && self.has(new) && self.statements().all(is_it)
+    }
+
     fn same_as(&self, new: &Attestation) -> Option<&Found> {
         let id = withdrawal_subject(new);
         self.statements().map(|it| &it.found).find(|it| withdrawal_subject(&it.attestation) == id)

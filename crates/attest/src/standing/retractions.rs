@@ -13,7 +13,7 @@ use super::{
     digests_in,
     past::Past,
     replacements::{Effect, not_checked},
-    suspects::Suspects,
+    suspects::{Precedent, Suspects},
 };
 use crate::{
     Council, Failure, Warning, batch::Prepared, council::CheckedLog, event::Reporter, naming, place::Place,
@@ -119,16 +119,18 @@ impl<'a> RetractionFilter<'a> {
         self.sift_replaced(&mut round, self.suspects.as_ref().filter(|_| is_current), reporter);
         let may_change =
             |new: &Attestation| self.reviser.as_ref().is_some_and(|reviser| reviser.may_change(new));
-        let is_doubtful = |new: &Attestation| match &self.suspects {
-            Some(suspects) if is_current => {
-                suspects.include(new) || (suspects.precede(new) && (may_change(new) || naming::has_hash(new)))
-            }
-            _ => true,
-        };
+        let suspects = self.suspects.as_ref().filter(|_| is_current);
         // Files with equal content share one question.
         let mut doubtful: BTreeMap<_, Vec<_>> = BTreeMap::new();
-        for prepared in round.iter().filter(|it| is_doubtful(&it.attestation)) {
-            doubtful.entry(digests_in(&prepared.attestation)).or_default().push(prepared);
+        for prepared in &mut round {
+            let new = &prepared.attestation;
+            let precedent = suspects.map_or(Precedent::Suspect, |suspects| suspects.precedent_of(new));
+            prepared.stands_alone = precedent == Precedent::Itself;
+            if precedent == Precedent::Suspect
+                || (precedent == Precedent::Others && (may_change(new) || naming::has_hash(new)))
+            {
+                doubtful.entry(digests_in(new)).or_default().push(&*prepared);
+            }
         }
         if doubtful.is_empty() {
             return round;
@@ -160,6 +162,8 @@ impl<'a> RetractionFilter<'a> {
             let Some(past) = pasts.get(&digests_in(&prepared.attestation)) else { return true };
             match self.admit(prepared, past, &reader, reporter) {
                 Ok(Admission::Admitted { gap }) => {
+                    prepared.stands_alone =
+                        past.as_ref().is_ok_and(|past| past.has_only(&prepared.attestation));
                     unchecked.extend(gap.map(|gap| (prepared.file.clone(), gap)));
                     return true;
                 }

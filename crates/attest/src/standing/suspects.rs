@@ -12,6 +12,19 @@ use crate::{Digest, Failure};
 /// Number of entries that cost about as much in bundles as one question about a file.
 const ENTRIES_PER_QUESTION: u64 = 16;
 
+/// The log's entries about the files in a statement that is to be sent.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Precedent {
+    /// There is none, or the statement itself is among several.
+    Harmless,
+    /// The statement itself is the only one.
+    Itself,
+    /// There are others, but not the statement itself.
+    Others,
+    /// Anybody's statement may be withdrawn, or is hidden.
+    Suspect,
+}
+
 #[derive(Default)]
 pub(super) struct Suspects {
     /// Number of entries that were read.
@@ -60,25 +73,31 @@ impl Suspects {
         }
     }
 
-    /// Returns true if a statement is new, and the log has another about one of its files.
-    pub(super) fn precede(&self, new: &Attestation) -> bool {
+    pub(super) fn precedent_of(&self, new: &Attestation) -> Precedent {
         let files = digests_in(new);
-        let earlier: Vec<_> =
-            files.iter().filter_map(|file| self.statements.get(&start_of(file))).flatten().collect();
-        !earlier.is_empty() && !earlier.contains(&&withdrawal_subject(new))
+        if files.iter().any(|file| self.include_file(file)) {
+            return Precedent::Suspect;
+        }
+        let mut earlier =
+            files.iter().filter_map(|file| self.statements.get(&start_of(file))).flatten().peekable();
+        if earlier.peek().is_none() {
+            return Precedent::Harmless;
+        }
+        let own = withdrawal_subject(new);
+        if earlier.clone().all(|subject| *subject == own) {
+            Precedent::Itself
+        } else if earlier.any(|subject| *subject == own) {
+            Precedent::Harmless
+        } else {
+            Precedent::Others
+        }
     }
 
-    /// Returns true if anybody's statement about one of the files in a new one may be withdrawn, or is hidden.
-    pub(super) fn include(&self, new: &Attestation) -> bool {
-        let has_suspects = !self.withdrawals.is_empty() || !self.hidden.is_empty();
-        has_suspects && digests_in(new).iter().any(|file| self.include_file(file))
-    }
-
-    /// Like [`include`](Self::include), for one file.
+    /// Returns true if anybody's statement about a file may be withdrawn, or is hidden.
     pub(super) fn include_file(&self, file: &Digest) -> bool {
         let mut subjects = self.statements.get(&start_of(file)).into_iter().flatten();
         subjects.any(|subject| !self.withdrawals.about(subject).is_empty())
-            || self.hidden.contains(&Tombstone::key_of(file))
+            || (!self.hidden.is_empty() && self.hidden.contains(&Tombstone::key_of(file)))
     }
 
     /// Returns true if a statement may be withdrawn. Its own entry need not have been read.
