@@ -1,5 +1,6 @@
 """A node's proofs about keys: the last record of standing about each, or that there is none."""
 
+import functools
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TypeVar
@@ -7,7 +8,7 @@ from typing import TypeVar
 from ._checkpoint import Checkpoint
 from ._frozen import replace
 from ._identity import Standing, Voucher
-from ._json import fields_of, items_of, text_of
+from ._json import fields_of, items_of, object_in, text_of
 from ._parts import proof_path
 from ._reader import Reader, prefixed
 from ._receipt import is_included
@@ -29,6 +30,9 @@ MAX_ROTATIONS = 16
 MAX_FAILURES = 16
 # Maximum number of a federation's earlier records that are read to find its end.
 MAX_EARLIER = 16
+# Number and maximum size of the responses that stay verified. Until the log grows, each call gets the same ones.
+RECENT_RECORDS = 16
+MAX_RECENT_BYTES = 64 * 1024
 Value = TypeVar("Value")
 
 
@@ -168,7 +172,7 @@ class Records:
     def _find_end(self, id: str, later: _Last) -> int | None:
         topic = FEDERATION + prefixed(id)
         for item in later.before:
-            record = self._proven(item, topic, later.earlier)
+            record = _proven(item, topic, later.earlier, self._checkpoint)
             if not record.body:
                 break
             if _read_federation(id, record.body).status == "active":
@@ -203,40 +207,48 @@ class Records:
         return self._known.get(topic)
 
     def _ask(self, topic: bytes) -> _Last:
-        checkpoint = self._checkpoint
-        subject = _subject_of(topic)
-        answer = self._source.json(proof_path(subject, checkpoint.size))
-        proof = read_proof(text_of(answer.get("proof")).encode())
-        if proof.sha256 != subject:
-            raise unusable("the proof is about another subject")
-        replace(proof, checkpoint=checkpoint).check_path()
+        response = self._source.request(proof_path(_subject_of(topic), self._checkpoint.size), None).success()
+        read = _recent_last_in if len(response) <= MAX_RECENT_BYTES else _last_in
+        return read(response, topic, self._checkpoint)
 
-        if not proof.entries:
-            hashed = from_base64(text_of(answer.get("registry"))) or b""
-            is_certified = f"jurat.registry {to_base64(sha256(hashed))}" in checkpoint.extensions
-            return _Last(-1, are_fifth=is_certified and hashed.startswith(b"jurat/v5/registry\n"))
 
-        last = self._proven(answer.get("last"), topic, proof.entries.chain)
-        before = answer.get("before")
-        return replace(last, before=tuple(before[:MAX_EARLIER])) if isinstance(before, list) else last
+def _last_in(response: bytes, topic: bytes, checkpoint: Checkpoint) -> _Last:
+    answer = object_in(response)
+    proof = read_proof(text_of(answer.get("proof")).encode())
+    if proof.sha256 != _subject_of(topic):
+        raise unusable("the proof is about another subject")
+    replace(proof, checkpoint=checkpoint).check_path()
 
-    def _proven(self, item: object, topic: bytes, chain: bytes) -> _Last:
-        """An answer's entry, with whose index a chain must end. It has a body only if the checkpoint proves that."""
-        checkpoint = self._checkpoint
-        last, entry = self._read_last(item, topic, chain)
-        hashes = [parse_hex_hash(each) or b"" for each in items_of(fields_of(item).get("hashes"))]
-        is_proven = is_included(sha256(b"\x00", entry), last.index, checkpoint.size, checkpoint.root, hashes)
-        return last if is_proven else _Last(last.index)
+    if not proof.entries:
+        hashed = from_base64(text_of(answer.get("registry"))) or b""
+        is_certified = f"jurat.registry {to_base64(sha256(hashed))}" in checkpoint.extensions
+        return _Last(-1, are_fifth=is_certified and hashed.startswith(b"jurat/v5/registry\n"))
 
-    def _read_last(self, item: object, topic: bytes, chain: bytes) -> tuple[_Last, bytes]:
-        """An answer's entry, with whose index a chain must end. Its bytes are not proven yet."""
-        last = fields_of(item)
-        index, earlier = last.get("index"), parse_hex_hash(last.get("earlier"))
-        if not isinstance(index, int) or not 0 <= index < self._checkpoint.size or not earlier:
-            raise unusable("the proof names no last entry")
-        if chain_of([index], earlier) != chain:
-            raise unusable("the proof's entry is not the last one")
+    last = _proven(answer.get("last"), topic, proof.entries.chain, checkpoint)
+    before = answer.get("before")
+    return replace(last, before=tuple(before[:MAX_EARLIER])) if isinstance(before, list) else last
 
-        entry = from_base64(text_of(last.get("entry"))) or b""
-        is_record = entry.startswith(b"\x01\x07") and entry.startswith(topic, HEAD_BYTES)
-        return _Last(index, entry[HEAD_BYTES + len(topic) :] if is_record else None, earlier=earlier), entry
+
+_recent_last_in = functools.lru_cache(maxsize=RECENT_RECORDS)(_last_in)
+
+
+def _proven(item: object, topic: bytes, chain: bytes, checkpoint: Checkpoint) -> _Last:
+    """An answer's entry, with whose index a chain must end. It has a body only if the checkpoint proves that."""
+    last, entry = _read_last(item, topic, chain, checkpoint)
+    hashes = [parse_hex_hash(each) or b"" for each in items_of(fields_of(item).get("hashes"))]
+    is_proven = is_included(sha256(b"\x00", entry), last.index, checkpoint.size, checkpoint.root, hashes)
+    return last if is_proven else _Last(last.index)
+
+
+def _read_last(item: object, topic: bytes, chain: bytes, checkpoint: Checkpoint) -> tuple[_Last, bytes]:
+    """An answer's entry, with whose index a chain must end. Its bytes are not proven yet."""
+    last = fields_of(item)
+    index, earlier = last.get("index"), parse_hex_hash(last.get("earlier"))
+    if not isinstance(index, int) or not 0 <= index < checkpoint.size or not earlier:
+        raise unusable("the proof names no last entry")
+    if chain_of([index], earlier) != chain:
+        raise unusable("the proof's entry is not the last one")
+
+    entry = from_base64(text_of(last.get("entry"))) or b""
+    is_record = entry.startswith(b"\x01\x07") and entry.startswith(topic, HEAD_BYTES)
+    return _Last(index, entry[HEAD_BYTES + len(topic) :] if is_record else None, earlier=earlier), entry

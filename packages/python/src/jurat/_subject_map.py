@@ -1,8 +1,11 @@
 """Proofs from the subject map: exactly which entries of a log are about a digest."""
 
+import binascii
+import hashlib
+import operator
+import re
 from collections.abc import Iterable
 from dataclasses import dataclass
-from itertools import pairwise
 from typing import TypeVar
 
 from ._checkpoint import Checkpoint, parse_checkpoint
@@ -10,10 +13,25 @@ from ._note import Note, parse_note
 from ._reader import unsigned
 from ._receipt import MAX_RECEIPT_BYTES
 from ._saved import parse_saved
-from ._text import Failure, Unreadable, from_utf8, parse_decimal, parse_hash, parse_hex_hash, sha256
+from ._text import (
+    BASE64_HASH,
+    HEX_HASH,
+    Failure,
+    Unreadable,
+    from_utf8,
+    parse_decimal,
+    parse_hash,
+    parse_hex_hash,
+    sha256,
+)
 
 ROOT_LINE = "jurat.subjects "
 KEY_BITS = 256
+# All before the checkpoint: the subject, the end of its path, and each branching's bit and sibling.
+HEAD = re.compile(
+    rf"jurat/v1/subject-proof\nsubject ({HEX_HASH.pattern})\n(.+|\Z)"
+    rf"((?:\n(?:0|[1-9][0-9]?[0-9]?) {BASE64_HASH.pattern}){{0,{KEY_BITS}}})(?:\n\n|\Z)"
+)
 Value = TypeVar("Value")
 
 
@@ -68,8 +86,9 @@ class SubjectProof:
             if bit >= below:
                 return None
             rest = KEY_BITS - bit
+            prefix = (key >> rest << rest).to_bytes(32, "big")
             sides = sibling + reached if key >> (rest - 1) & 1 else reached + sibling
-            reached = sha256(bytes([0x11, bit]), unsigned(key >> rest << rest, 32), sides)
+            reached = hashlib.sha256(b"\x11%c%b%b" % (bit, prefix, sides)).digest()
             below = bit
         return reached
 
@@ -89,18 +108,19 @@ def read_proof(data: bytes, needs_epoch: bool = False) -> SubjectProof:
 
 
 def _parse_proof(data: bytes, needs_epoch: bool) -> SubjectProof:
-    head, _, rest = _required(from_utf8(data)).partition("\n\n")
-    match [line.split(" ") for line in head.split("\n")]:
-        case [["jurat/v1/subject-proof"], ["subject", subject], end, *lines] if all(len(line) == 2 for line in lines):
-            key = sha256(b"\x13", _required(parse_hex_hash(subject)))
-            branchings = [(_parse_bit(bit), _required(parse_hash(sibling))) for bit, sibling in lines]
-            if any(lower <= upper for (lower, _), (upper, _) in pairwise(branchings)):
-                raise _malformed()
-            note = parse_note(rest)
-            return SubjectProof(
-                subject, key, _parse_end(end, key), branchings, note, parse_checkpoint(note.text, needs_epoch)
-            )
-    raise _malformed()
+    text = _required(from_utf8(data))
+    head = _required(HEAD.match(text))
+    subject, end, lines = head.groups()
+    key = sha256(b"\x13", bytes.fromhex(subject))
+    words = lines.split()
+    bits = list(map(int, words[::2]))
+    if not all(map(operator.gt, [KEY_BITS, *bits], bits)):
+        raise _malformed()
+    branchings = list(zip(bits, map(binascii.a2b_base64, words[1::2]), strict=True))
+    note = parse_note(text[head.end() :])
+    return SubjectProof(
+        subject, key, _parse_end(end.split(" "), key), branchings, note, parse_checkpoint(note.text, needs_epoch)
+    )
 
 
 def _parse_end(words: list[str], key: bytes) -> End | None:
