@@ -12,8 +12,11 @@ from unittest import mock
 
 import jurat
 from jurat.__main__ import main
+from jurat._claim import check_inclusion
 from jurat._evidence import LACKING_SECONDS, MAX_REQUESTS_UNDER_WAY
+from jurat._lookup import Lookup, Search
 from jurat._parts import MAX_PARTS_BYTES, Parts, parts_in
+from jurat._source import Source
 from jurat._statement import parse_attestation, withdrawal_subject
 from jurat._withdrawal import WITHDRAWAL_TYPE
 from jurat._writer import sign
@@ -99,6 +102,21 @@ class Requests(AtNode):
                     with self.subTest(truth, has_receipt=bool(evidence), options=options):
                         self.assertEqual((self.said(file, evidence, **options), self.routes()), (truth, [EVIDENCE]))
             self.submit([sign(sha256(os.urandom(8)), None, DESK, PLAIN, {}) for _ in range(300)])
+
+    def test_a_receipt_from_the_node_is_checked_only_if_the_reader_has_another(self):
+        first = self.attest(b"dated twice")
+        # A cosignature counts whole seconds.
+        time.sleep(1.1)
+        self.attest(b"a later entry")
+        search = Search(Lookup(Source(self.log.url), jurat.read_anchor(self.log.anchor)), sha256(b"dated twice"))
+        later = search.receipt_from_tiles(search.entry_at(first.verdict.index))
+        offline = jurat.verify(b"dated twice", later, self.log.anchor)
+        self.assertGreater(offline.no_later_than, first.verdict.no_later_than)
+
+        for receipt, checks in (first.receipt, 1), (later, 2):
+            with mock.patch("jurat._claim.check_inclusion", wraps=check_inclusion) as check:
+                found = jurat.trusted(b"dated twice", receipt, self.log.anchor, attestors=[DESK.vkey], node=self.node)
+            self.assertEqual((found.no_later_than, check.call_count), (first.verdict.no_later_than, checks))
 
     def test_a_photo_takes_one_request(self):
         photo = jurat.Photo("5a" * 32, 3000, 2000)

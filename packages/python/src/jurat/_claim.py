@@ -67,6 +67,7 @@ class Genuine(Claim):
     """A receipt that holds, and is about this file."""
 
     receipt: bytes
+    envelope: bytes
     id: str
     index: int
     attestation: Attestation
@@ -109,20 +110,26 @@ class Checker:
         except Failure as failure:
             return failed(failure)
 
-    def logged(self, search: Search, entry: Entry, name: str | None = None) -> Genuine:
-        """Checks an entry of the log. The reader's witnesses vouch for it since they cosigned the whole log."""
-        claim = self._logged_by_council(search, entry, name)
+    def logged(self, search: Search, entry: Entry, name: str | None = None, held: Genuine | None = None) -> Genuine:
+        """Checks an entry of the log. The reader's witnesses vouch for it since they cosigned the whole log.
+
+        `held` is the reader's claim for this entry. It stands in for the node's, if both have the same receipt.
+        """
+        claim = self._logged_by_council(search, entry, name, held)
         if requiring(self.anchor, None) is self.anchor:
             return claim
         dated_by = replace(claim.verdict.dated_by, witnesses=search.proven.dated_by.witnesses)
         return replace(claim, verdict=replace(claim.verdict, dated_by=dated_by))
 
-    def _logged_by_council(self, search: Search, entry: Entry, name: str | None) -> Genuine:
+    def _logged_by_council(self, search: Search, entry: Entry, name: str | None, held: Genuine | None) -> Genuine:
         """A node's receipt has the earliest time, but a node that damages it hides nothing."""
         # The reader's witnesses have cosigned the checkpoint that proves the entry, so a receipt needs none of its own.
         council = replace(self, anchor=requiring(self.anchor, None))
         with contextlib.suppress(Failure):
-            claim = council.file(lambda: search.sha256, name, search.receipt(entry)) if search.proof else None
+            sent = search.receipt(entry) if search.proof else None
+            claim: Claim | None = held if held and held.receipt == sent else None
+            if sent and claim is None:
+                claim = council.file(lambda: search.sha256, name, sent)
             # A receipt from after the search's checkpoint couldn't be proven to be of its history.
             size = search.checkpoint.size
             if isinstance(claim, Genuine) and claim.index == entry.index and claim.checkpoint.size <= size:
@@ -224,6 +231,7 @@ class Checker:
             verdict=with_standing(verdict, self.pins.standing(signer)),
             unwanted=self.pins.refusal(attestor, receipt.index),
             receipt=data,
+            envelope=receipt.extra,
             id=withdrawal_subject(attestation),
             index=receipt.index,
             attestation=attestation,

@@ -5,7 +5,7 @@ import datetime
 import itertools
 import warnings
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, fields, replace
+from dataclasses import dataclass, fields
 
 from ._account import Said
 from ._anchor import Anchor, read_anchor, requiring
@@ -14,6 +14,7 @@ from ._content import Content, digest, read
 from ._desk import Desk, Glimpse, is_vouched, needs_of_writer
 from ._evidence import subjects
 from ._family import Family
+from ._frozen import replace
 from ._identity import Federation, Pins, Standing, public_key
 from ._key import Key
 from ._known import Known

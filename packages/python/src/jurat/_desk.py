@@ -6,12 +6,13 @@ only if they were logged during that key's time in the federation.
 
 import functools
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from itertools import takewhile
 
 from ._anchor import size_at_last_change
 from ._claim import Claim
 from ._evidence import Need, subjects
+from ._frozen import replace
 from ._gaps import (
     BEFORE_CHANGE,
     Hidden,

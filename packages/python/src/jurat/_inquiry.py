@@ -21,7 +21,6 @@ from ._manifest import MANIFEST_TYPE
 from ._nature import nature_of
 from ._outcome import QUESTIONS, Doubt, Facts, Question, decide, deciding_among
 from ._photo import digests_of_photo
-from ._receipt import read_receipt
 from ._records import subject_of_key
 from ._redaction import Redacted, signer_of
 from ._sizes import Link, links_of, photos_among, sizes_of, with_loose_findings
@@ -247,9 +246,11 @@ class Inquiry:
             self._times.append(search.proven.as_of)
             for claim in () if about == "part" else self._held:
                 self._identify(search, claim.attestation.attestor.key)
-            search.look_ahead = functools.partial(self._look_ahead, search, about)
             listing = Listing(search)
             held = None if lookup.is_for_writer else _only_entry_among(self._held, search)
+            # Only a long list needs this, and it makes a cycle that keeps the inquiry in memory after its use.
+            if (search.proven.entries or 0) > 1:
+                search.look_ahead = functools.partial(self._look_ahead, search, about)
             for entry in listing.of(held) if held else listing:
                 self._add(search, entry, name, about)
             for gap in listing.redacted:
@@ -302,8 +303,8 @@ class Inquiry:
         is_first = self._firsts[id] == entry.index
         counts = self._matters(key, entry.index) or self._colleagues.has(fingerprint_of(key), entry.index)
         if (is_first and counts) or len(self._logged) < self._limit:
-            claim = Checker(search.lookup.anchor, self._pins, self._type).logged(search, entry, name)
             known = next((held for held in self._held if (held.id, held.index) == (id, entry.index)), None)
+            claim = Checker(search.lookup.anchor, self._pins, self._type).logged(search, entry, name, known)
             if not known or _is_earlier(claim, known):
                 self._logged.append(_with_manifest(claim, endorsed) if endorsed else claim)
         elif is_first and (is_finding or endorsed or (is_plain and _has_caption(entry.attestation))):
@@ -524,7 +525,7 @@ def _only_entry_among(claims: Sequence[Genuine], search: Search) -> Entry | None
     except Failure:
         # The log may have another entry at this index.
         return None
-    return Entry(claim.index, read_receipt(claim.receipt).extra, claim.attestation, [], claim.receipt)
+    return Entry(claim.index, claim.envelope, claim.attestation, [], claim.receipt)
 
 
 def _is_earlier(one: Claim, other: Claim) -> bool:

@@ -284,7 +284,10 @@ class Search:
 
     def receipt(self, entry: Entry) -> bytes:
         """A node's receipt for an entry, unchecked."""
-        return receipt_in(self.source.json(receipt_path(entry.attestation.leaf_hash().hex())), entry.envelope)
+        receipt = text_of(self.source.json(receipt_path(entry.attestation.leaf_hash().hex())).get("receipt")).encode()
+        if receipt != entry.receipt and read_receipt(receipt).extra != entry.envelope:
+            raise unusable("the node sent another entry's receipt")
+        return receipt
 
     def listed(self, attestor: Vkey | None) -> Iterator[int]:
         query: dict[str, object] = {"attestor": attestor.text} if attestor else {}
@@ -519,13 +522,6 @@ def list_path(sha256: str, **filters: object) -> str:
 
 def _indexes_in(rows: Iterable[object]) -> list[int]:
     return sorted(index for row in rows if type(index := fields_of(row).get("index")) is int)
-
-
-def receipt_in(answer: dict[str, object], envelope: bytes) -> bytes:
-    receipt = text_of(answer.get("receipt")).encode()
-    if read_receipt(receipt).extra != envelope:
-        raise unusable("the node sent another entry's receipt")
-    return receipt
 
 
 def places_in(file: bytes, sha256: str) -> list[int]:

@@ -35,7 +35,7 @@ from ._submission import Confirmation, Submission, submit
 from ._text import Failure
 from ._undecided import lasting_doubt, refuse_undecided, undecided_against
 from ._withdrawal import WITHDRAWAL_TYPE
-from ._writer import Status, id_of, payload_of, sign, sign_statement
+from ._writer import Status, payload_of, sign, sign_statement
 from ._writer_nodes import WriterNodes
 
 # The title of the refusal by which a log takes only digests from a key.
@@ -150,8 +150,10 @@ def _public_plan(candidate: Candidate, intent: Intent, desk: Desk) -> tuple[Plan
 
     undecided: list[Known] = []
     if type == PLAIN_TYPE and words.keys() <= {"caption"}:
-        if routine and not desk.has_logged(payload_of(subjects, key, type, words), of_files):
+        if routine:
             undecided = undecided_against(Draft(subjects, words), of_files, of_originals, desk)
+        if undecided and desk.has_logged(payload_of(subjects, key, type, words), of_files):
+            undecided = []
         (subjects, words), of_caption = reviser.revise(Draft(subjects, words), wanted)
         notices += of_caption
         # A repeated statement may have further sizes.
@@ -191,9 +193,7 @@ def carry_out(plans: Sequence[Plan], intent: Intent, nodes: WriterNodes) -> None
             plan.submission = sign(plan.sha256, None, intent.key, intent.type, {})
         submit([plan.submission for plan in refused], nodes)
 
-    logged = [
-        (plan, plan.desk, id_of(done.receipt)) for plan in plans if plan.desk and (done := plan.submission.confirmation)
-    ]
+    logged = [(plan, plan.desk, plan.submission.id) for plan in plans if plan.desk and plan.submission.confirmation]
     nodes.prefetch(needs_of_writer(intent.key.vkey, (each for plan, _, id in logged for each in (plan.sha256, id))))
     is_down = False
     for plan, desk, id in logged:

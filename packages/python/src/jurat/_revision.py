@@ -5,13 +5,14 @@ names that were signed before.
 """
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Literal, NamedTuple
 
 from ._correction import Notice
 from ._desk import Desk, Past
 from ._family import Family
 from ._file_name import covers, digest_of, is_renamed, with_hashed_name
+from ._frozen import replace
 from ._json import fields_of, text_of
 from ._known import Known
 from ._photo import MAX_RENDITIONS, Subject, subject_of, subjects_in
@@ -105,7 +106,7 @@ class Reviser:
 
     def revise(self, draft: Draft, wanted: Sequence[Subject]) -> tuple[Draft, list[Notice]]:
         """The statement to log. `wanted` has the subjects that are not merely inherited."""
-        if self._is_logged(draft):
+        if not self._statements() or self._is_logged(draft):
             return draft, []
         caption = draft.predicate.get("caption")
         is_outdated = self.desk.is_outdated(caption, self.pasts)

@@ -40,6 +40,8 @@ class Submission:
 
     envelope: bytes
     leaf: bytes
+    id: str = ""
+    """The subject of its withdrawal. It is empty for an event, whose status nobody asks for."""
     confirmation: Confirmation | None = None
     failure: Failure | None = None
     may_be_logged: bool = False

@@ -1,7 +1,6 @@
 """The verdict on a file or folder, from its receipts and from what the log says today."""
 
 import datetime
-import functools
 import os
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
@@ -110,12 +109,18 @@ class Question:
     """A file or folder, and whom its reader trusts."""
 
     def __init__(self, file: Content, name: str | None, pins: Pins, wanted_type: str | None) -> None:
-        self.sha256 = functools.cache(lambda: digest(file))
+        self._file = file
+        self._sha256: str | None = None
         self._folder = file if isinstance(file, str | os.PathLike) and os.path.isdir(file) else None
         self._name = name or path_of(file)
         self._pins = pins
         self._type = wanted_type
         self._compared: dict[str, Manifest] = {}
+
+    def sha256(self) -> str:
+        """Reads the file at the first call."""
+        self._sha256 = self._sha256 or digest(self._file)
+        return self._sha256
 
     def inquire(
         self,

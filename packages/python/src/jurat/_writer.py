@@ -1,12 +1,13 @@
 """Signing a statement and having it logged. The receipt is checked against the caller's anchor."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from typing import Literal
 
 from ._account import Said
 from ._claim import Checker
 from ._correction import Notice
+from ._frozen import replace
 from ._inquiry import Inquiry
 from ._key import Key
 from ._photo import Subject, subject_of
@@ -63,7 +64,7 @@ def sign(sha256: str, name: str | None, key: Key, predicate_type: str, predicate
 def sign_statement(payload: bytes, key: Key) -> Submission:
     submission = sign_payload(payload, key)
     # A statement that the log would refuse is not sent.
-    parse_attestation(submission.envelope)
+    submission.id = withdrawal_subject(parse_attestation(submission.envelope))
     return submission
 
 
