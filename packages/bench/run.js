@@ -1,6 +1,6 @@
 // Measures the CPU time of the packages' calls at real nodes, beside that of an earlier release.
 //
-// Usage: node packages/bench/run.js REVISION [--json] [--scale FRACTION]
+// Usage: node packages/bench/run.js REVISION [--json] [--scale FRACTION] [--language Python|Node.js]
 
 import { execFileSync } from "node:child_process";
 import { mkdirSync, symlinkSync } from "node:fs";
@@ -8,6 +8,7 @@ import { parseArgs } from "node:util";
 import { Council, inProject } from "../page/test/council.js";
 import { startPackage } from "./timed.js";
 
+const LANGUAGES = ["Python", "Node.js"];
 const ROUNDS = 3;
 /** The number of files or events in one round. */
 const WORK = { attest: 60, trusted: 60, "attest events": 5000, "trusted events": 500, "attest files": 500 };
@@ -15,11 +16,16 @@ const WORK = { attest: 60, trusted: 60, "attest events": 5000, "trusted events":
 const FEW = 20;
 
 const { values, positionals } = parseArgs({
-  options: { json: { type: "boolean" }, scale: { type: "string", default: "1" } },
+  options: {
+    json: { type: "boolean" },
+    scale: { type: "string", default: "1" },
+    language: { type: "string", multiple: true, default: LANGUAGES },
+  },
   allowPositionals: true,
 });
 const [revision] = positionals;
 if (!revision) throw new Error("name the revision to compare with, such as that of the last release");
+if (values.language.some((each) => !LANGUAGES.includes(each))) throw new Error("a language is Python or Node.js");
 const scaled = (count) => Math.ceil(count * Number(values.scale));
 
 /** The earlier release gets today's libraries, so that only our code differs. */
@@ -43,7 +49,7 @@ async function* rowsAt(council, members) {
   council.submit(`federation add-attestors ${vkey} --as fed:paper --key ${admin} --key desk.key`);
   const roots = [unpackRelease(council.path("release")), inProject("")];
 
-  for (const language of ["Python", "Node.js"]) {
+  for (const language of values.language) {
     const clients = roots.map((root) => startPackage(language, root, council));
     try {
       for (const work of Object.keys(WORK)) {
