@@ -168,7 +168,7 @@ mod tests {
     fn the_shipped_program_has_no_feature_of_the_tests() {
         let shipped = crates("--edges no-dev --package jurat");
         let tested = crates("--workspace");
-        for feature in ["test-util", "mem-fs", "simulator"] {
+        for feature in ["test-util", "mem-fs", "simulator", "schema"] {
             let has_it = |line: &&String| line.split([' ', ',']).any(|word| word == feature);
             assert_ne!(tested.iter().find(has_it), None, "{feature}");
             assert_eq!(shipped.iter().find(has_it), None);

@@ -8,6 +8,7 @@ use crate::{stamp_json::StampTermsJson, time::rfc3339_seconds};
 
 /// A bulletin.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct BulletinJson {
     /// The topic's id, as 64 hex digits.
     pub topic: String,
@@ -48,6 +49,7 @@ impl BulletinJson {
 
 /// Confirmation of an accepted bulletin.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct PostedJson {
     /// The topic's id, as 64 hex digits.
     pub topic: String,
@@ -61,6 +63,7 @@ pub struct PostedJson {
 
 /// A topic with bulletins.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct TopicJson {
     /// The topic's id, as 64 hex digits.
     pub topic: String,
@@ -70,6 +73,7 @@ pub struct TopicJson {
 
 /// A page of topics, in the order of their ids.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct TopicsJson {
     /// The topics.
     pub topics: Vec<TopicJson>,
@@ -79,6 +83,7 @@ pub struct TopicsJson {
 
 /// A page of a topic's bulletins, by time.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct TopicBulletinsJson {
     /// The topic's id, as 64 hex digits.
     pub topic: String,
@@ -90,6 +95,7 @@ pub struct TopicBulletinsJson {
 
 /// The current price of a bulletin on a topic, with everything that its stamp has to say.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct PriceJson {
     /// The topic's id, as 64 hex digits.
     pub topic: String,

@@ -7,6 +7,7 @@ use crate::time::rfc3339;
 
 /// A period in which deals between two federations alone are refused.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct BarShown {
     /// The two federations.
     pub pair: (FederationId, FederationId),

@@ -13,6 +13,9 @@ mod photos;
 mod records;
 mod redactions;
 pub mod registry_json;
+#[cfg(feature = "schema")]
+#[doc(hidden)]
+pub mod schema;
 mod sources;
 pub mod stamp_json;
 mod status;

@@ -6,6 +6,7 @@ use crate::RedactedEntry;
 
 /// A receipt with details for programs.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ReceiptAnswer {
     /// True if the log has the entry as refused, which makes it void.
     #[serde(skip)]
@@ -26,6 +27,7 @@ pub struct ReceiptAnswer {
 
 /// The result of a search, in the order of the log.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Found {
     /// Size of the log that was searched.
     pub log_size: u64,
@@ -42,6 +44,7 @@ pub struct Found {
 
 /// An attestation in the log.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct FoundAttestation {
     /// Index of the entry in the log.
     pub index: u64,
@@ -59,6 +62,7 @@ pub struct FoundAttestation {
 
 /// A file that an attestation is about.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct FoundSubject {
     /// The attestor's name for the file.
     pub name: Option<String>,
@@ -68,6 +72,7 @@ pub struct FoundSubject {
 
 /// A proof with details for programs.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ProvenSubject {
     /// SHA-256 digest of the file's content, as 64 hex digits.
     pub sha256: String,
@@ -101,6 +106,7 @@ impl ProvenSubject {
 
 /// The last entry about a reserved subject.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct LastEntry {
     /// Index of the entry.
     pub index: u64,

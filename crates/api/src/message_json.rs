@@ -9,6 +9,7 @@ use crate::stamp_json::StampTermsJson;
 
 /// Requirements for writing to a node.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct MessageTermsJson {
     /// The node's link key, as 64 hex digits. Authors get this address from the node's operator.
     pub address: String,
@@ -50,6 +51,7 @@ impl MessageTermsJson {
 
 /// Confirmation of an accepted message.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ReceivedJson {
     /// The message's id, as 64 hex digits.
     pub id: String,

@@ -166,6 +166,7 @@ impl PhotoFile {
 
 /// The enrolled attestors that have photos. It is unsigned, and only tells a reader whose lists to fetch.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct PhotoSigners {
     /// Number of entries that the lists cover.
     pub log_size: u64,
@@ -180,6 +181,7 @@ pub struct PhotoSigners {
 
 /// An enrolled attestor that has a list.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct PhotoSigner {
     /// The key, as 64 hex digits.
     pub key: String,

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 /// Consecutive records.
 #[derive(Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Stretch {
     /// Current size of the log.
     pub log_size: u64,
@@ -18,6 +19,7 @@ pub struct Stretch {
 
 /// The details of records that were read backwards.
 #[derive(Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct NewestRecords {
     /// The position of each record, in the same order.
     pub positions: Vec<RecordPosition>,
@@ -29,6 +31,7 @@ pub struct NewestRecords {
 
 /// A record's position in the log.
 #[derive(Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RecordPosition {
     /// Index of the entry.
     pub index: u64,
@@ -38,6 +41,7 @@ pub struct RecordPosition {
 
 /// The log's size at regular times.
 #[derive(Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct SizeSeries {
     /// End of the current interval, in RFC 3339.
     pub until: String,
@@ -47,6 +51,7 @@ pub struct SizeSeries {
 
 /// A proof that the log only grew between two sizes.
 #[derive(Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Growth {
     /// The smaller size, at least 1.
     pub old_size: u64,

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 /// An entry that is not served, as JSON.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RedactedEntry {
     /// Index of the entry.
     pub index: u64,
@@ -19,6 +20,7 @@ pub struct RedactedEntry {
 
 /// The public list of the entries that are not served.
 #[derive(Default, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RedactionList {
     /// The entries, by ascending index.
     pub redacted: Vec<RedactedEntry>,

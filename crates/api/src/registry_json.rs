@@ -36,6 +36,8 @@ pub use vote::{VoteShown, VoterShown};
 
 /// An answer, with the log that it holds for.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+// Without a description of its own, the schema has that of `T`.
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "{T}AsOf", description = ""))]
 pub struct AsOf<T> {
     /// Number of entries in the log.
     pub log_size: u64,
@@ -58,6 +60,7 @@ impl<T> AsOf<T> {
 
 /// The registry as a whole.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Summary {
     /// The network's id, hex.
     pub network: String,

@@ -11,6 +11,7 @@ pub struct HostJson {
 
 /// The next step of a source's upload.
 #[derive(Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum UploadTermsJson {
     /// The file has to be paid for, with stamps of this effort.

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 /// Requirements for a stamp: its network and the work that it has to show now.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct StampTermsJson {
     /// The network's id, as 64 hex digits.
     pub network: String,

@@ -6,6 +6,7 @@ use crate::status_json::MemberStatus;
 
 /// One of a node's problems.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Trouble {
     /// The part that it concerns, as `jurat doctor` names it.
     pub check: String,
@@ -19,6 +20,7 @@ pub struct Trouble {
 
 /// The urgency of a problem.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum Urgency {
     /// Nobody has to act.
@@ -46,6 +48,7 @@ impl Trouble {
 
 /// The state of recoveries in a council.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RecoveryStatus {
     /// Connected members that can't vote until they have rejoined or caught up, if there are any.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -73,7 +76,7 @@ pub struct RecoveryStatus {
     /// The newest epoch that this node knows of, only while it lacks batches of an earlier one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub newest_epoch: Option<u64>,
-    /// True if too few present members have confirmed the next of those batches for some seconds. Otherwise absent.
+    /// True if too few present members have confirmed the next missing batch of an earlier epoch for some seconds. Otherwise absent.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub lacks_confirmation: bool,
     /// True if the council has changed since this node's history, and its operator should give it the newest one. Otherwise
@@ -90,6 +93,7 @@ pub struct RecoveryStatus {
 
 /// The progress of a download that a node checks as a whole.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RehearsalShown {
     /// The name of the node that sends the batches.
     pub source: String,
@@ -101,6 +105,7 @@ pub struct RehearsalShown {
 
 /// A member's return with a new voting key.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RejoinShown {
     /// The member's name.
     pub member: String,

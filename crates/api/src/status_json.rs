@@ -8,12 +8,13 @@ use crate::{RecoveryStatus, Trouble};
 
 /// The answer to `GET /status`, and the output of `jurat status --json`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Status {
     /// The node's name.
     pub name: String,
     /// Origin of the node's log.
     pub origin: String,
-    /// Id of its network, as 64 hex digits. A follower that uses a policy has none.
+    /// Id of the log's network, as 64 hex digits. A follower that uses a policy has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub network: Option<String>,
     /// One of `member` of a council, `solo`, `newcomer` that is not a member yet, `former member`, or `follower` of
@@ -112,6 +113,7 @@ impl Status {
 
 /// The versions of the protocol between members that a program speaks: all from the oldest to the newest.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ProtocolStatus {
     /// The oldest version.
     pub oldest: u16,
@@ -121,6 +123,7 @@ pub struct ProtocolStatus {
 
 /// Progress of following a log.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct FollowingStatus {
     /// Number of entries that a source has but not this node; null before any source has answered.
     pub lag: Option<u64>,
@@ -132,6 +135,7 @@ pub struct FollowingStatus {
 
 /// A source of a mirrored log.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct SourceShown {
     /// The URL or path.
     pub source: String,
@@ -152,6 +156,7 @@ pub struct SourceShown {
 
 /// Progress of publishing the log.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct PublishingStatus {
     /// The directory or URL where the log is published.
     pub to: String,
@@ -167,6 +172,7 @@ pub struct PublishingStatus {
 
 /// The status of a member, as seen by this node.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct MemberStatus {
     /// The member's name.
     pub name: String,

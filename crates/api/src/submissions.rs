@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 /// The body of a submission.
 #[derive(Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct SubmittedRecords {
     /// The entries, byte for byte, in base64; at least 1 and at most 1024.
@@ -12,6 +13,7 @@ pub struct SubmittedRecords {
 
 /// The body of a submission, as sent by `jurat council submit`.
 #[derive(Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct SubmittedChange {
     /// A `CouncilChange` in the layout of `docs/formats.md`, in base64.
@@ -20,6 +22,7 @@ pub struct SubmittedChange {
 
 /// The body of a submission as JSON.
 #[derive(Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct SubmittedOperation {
     /// A signed operation in the layout of `docs/formats.md`, in base64.

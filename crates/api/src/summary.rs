@@ -7,6 +7,7 @@ use crate::registry_json::Summary;
 
 /// The registry as a whole, as a member reports it.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct MemberSummary {
     /// The part that follows from the log.
     #[serde(flatten)]
@@ -27,6 +28,7 @@ pub struct MemberSummary {
 
 /// A proposal that waits for a member's vote.
 #[derive(Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct WaitingVote {
     /// The proposal's id, hex.
     pub proposal: String,
@@ -40,6 +42,7 @@ pub struct WaitingVote {
 
 /// One daily allowance.
 #[derive(Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Allowance {
     /// The holder; null for the strangers.
     pub federation: Option<String>,

@@ -17,6 +17,7 @@ const MAX_EQUIHASH_BITS: u32 = 31;
 
 /// [`WorkRules`] in the form used by a genesis.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct WorkJson {
     /// Name of the function: `tapehash1`, `tapehash2`, `tapehash3` or `equihash`.

@@ -10,6 +10,9 @@ mod program;
 mod registry;
 #[cfg(test)]
 mod required_flags;
+#[cfg(feature = "schema")]
+#[doc(hidden)]
+pub mod schema;
 mod shared;
 
 use std::{

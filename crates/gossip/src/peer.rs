@@ -15,6 +15,7 @@ pub const MAX_PEER_ERROR_BYTES: usize = 200;
 
 /// The use of a peer. One address can be in several buckets, each with its own health.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum Bucket {
     /// The node asks it for other peers when it starts.
@@ -27,6 +28,7 @@ pub enum Bucket {
 
 /// The origin of an entry.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum Source {
     /// A signed bootstrap manifest.
@@ -41,6 +43,7 @@ pub enum Source {
 
 /// The role of a peer in the network.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum Role {
     /// Keeps a log of its own or is in a council.

@@ -16,12 +16,14 @@ use crate::{Problem, refusals};
 
 /// The answer about one entry.
 #[derive(Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(untagged)]
 pub enum Answer {
     /// The entry is in the certified log.
     Receipt(ReceiptAnswer),
     /// Like [`Receipt`](Self::Receipt), before the receipt is written.
     #[serde(skip_deserializing, serialize_with = "serialize_proven")]
+    #[cfg_attr(feature = "schema", schemars(with = "ReceiptAnswer"))]
     Proven(ProvenEntry),
     /// The entry is durable on the node.
     Accepted {

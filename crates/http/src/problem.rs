@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 /// An error response, with advice for the caller.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Problem {
     /// URI of the kind of problem, for programs. It is derived from the title, which therefore never changes.
     #[serde(rename = "type", default = "unknown_kind")]

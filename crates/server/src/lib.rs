@@ -15,6 +15,9 @@ mod mirror;
 mod mirror_server;
 mod outside_witnesses;
 mod problems;
+#[cfg(feature = "schema")]
+#[doc(hidden)]
+pub mod schema;
 mod search;
 mod sockets;
 mod startup;

@@ -31,6 +31,7 @@ const ADMITTED: u8 = 0x80;
 
 /// Status of a federation.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "FederationStatus"))]
 #[serde(rename_all = "lowercase")]
 pub enum Status {
     /// It takes part in the network.

@@ -10,6 +10,7 @@ use crate::{
 
 /// A node of the graph.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct GraphFederation {
     /// The federation's id.
     pub id: FederationId,
@@ -25,6 +26,7 @@ pub struct GraphFederation {
 
 /// An edge of the graph, from the trusting federation to the trusted one.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct GraphTrust {
     /// The trusting federation.
     pub source: FederationId,
@@ -41,6 +43,7 @@ pub struct GraphTrust {
 /// The graph of trust. It contains all federations except dissolved ones, by id, and all trust between them
 /// except ended trust, by source and target.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct TrustGraph {
     /// The federations.

@@ -11,6 +11,7 @@ use crate::{
 
 /// A federation that vouches for a key. Anyone can register one, under any name.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct Voucher {
     /// The federation's id, which is unique in the network.
@@ -27,6 +28,7 @@ pub struct Voucher {
 
 /// The purpose for which a federation registered a key.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]
 pub enum KeyRole {

@@ -27,6 +27,8 @@ const IS_VOTE: u8 = 2;
 /// The id of a proposal: that of the operation that created it, so it covers the network and the content.
 /// Whoever signs a decision about it signs for exactly what they saw.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", schemars(with = "str", extend("pattern" = "^[0-9a-f]{64}$")))]
 pub struct ProposalId(pub Digest);
 
 impl ProposalId {
@@ -57,6 +59,7 @@ impl Serialize for ProposalId {
 
 /// Status of a proposal. Only pending proposals can change.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum ProposalStatus {
     /// The proposal waits for decisions or witnesses.
@@ -89,6 +92,7 @@ impl fmt::Display for ProposalStatus {
 
 /// Outcome of a proposal's action.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "ProposalOutcome"))]
 #[serde(rename_all = "lowercase")]
 pub enum Outcome {
     /// The action was not carried out yet, or is only recorded.

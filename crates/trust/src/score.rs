@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 /// A share of one in basis points: 0 to 10 000, where 5 000 is a half.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(extend("maximum" = 10_000)))]
 #[serde(try_from = "u16", into = "u16")]
 pub struct Score(u16);
 

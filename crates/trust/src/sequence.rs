@@ -25,6 +25,7 @@ pub(crate) fn highest_after(last: u64, rules: RulesVersion) -> u64 {
 /// A domain with a sequence of its own. Each federation has a sequence for each domain, so that operations of
 /// different domains don't block each other.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum SequenceDomain {
     /// Registration, settings, teams and dissolution.

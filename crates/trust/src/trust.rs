@@ -17,6 +17,7 @@ use crate::{
 
 /// The relationship between two federations, as declared by the source of the trust.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum Relationship {
     /// The trust has ended. The record and its counters stay, but the target may not witness, and the score

@@ -157,6 +157,7 @@ impl Registry {
 
 /// Requirements of a proposal, met and unmet.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct Requirements {
     /// The affected federations, the proposer included.

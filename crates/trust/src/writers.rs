@@ -17,6 +17,7 @@ const MAX_SETTINGS: usize = 64;
 
 /// The writers that a log accepts.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum WriterMode {
     /// Anyone, without allowances.
@@ -40,6 +41,7 @@ impl WriterMode {
 
 /// The general terms for writers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct WriterPolicy {
     /// The accepted writers.

@@ -10,6 +10,7 @@ use crate::BarShown;
 
 /// The collusion report of all federations.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct CollusionReport {
     /// Number of federations, without dissolved ones.
     pub federations: usize,
@@ -27,6 +28,7 @@ pub struct CollusionReport {
 
 /// Mutual proposals and approvals of a federation and its partners.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ReciprocityReport {
     /// The federation that the report is about.
     pub federation: FederationId,
@@ -41,6 +43,7 @@ pub struct ReciprocityReport {
 
 /// Mutual proposals and approvals of a federation and one partner.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct PartnerReport {
     /// The other federation.
     pub partner: FederationId,
@@ -64,6 +67,7 @@ pub struct PartnerReport {
 
 /// Collusion risk of approving a proposal.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RiskAnswer {
     /// The proposal's id, hex.
     pub proposal: String,

@@ -12,6 +12,7 @@ use super::rfc3339;
 
 /// A federation in a list.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct FederationBrief {
     /// The federation's id.
     pub id: FederationId,
@@ -31,6 +32,7 @@ pub struct FederationBrief {
 
 /// A page of federations, by id.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct FederationPage {
     /// The federations.
     pub federations: Vec<FederationBrief>,
@@ -40,6 +42,7 @@ pub struct FederationPage {
 
 /// A team of a federation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct TeamShown {
     /// The team's id.
     pub id: TeamId,
@@ -54,6 +57,7 @@ pub struct TeamShown {
 /// Every detail of a federation.
 #[expect(clippy::struct_excessive_bools, reason = "JSON fields for programs, not a state")]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct FederationShown {
     /// The federation's id.
     pub id: FederationId,
@@ -96,6 +100,7 @@ pub struct FederationShown {
 
 /// A key that was replaced or revoked.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RetiredKeyShown {
     /// The key, hex.
     pub key: String,
@@ -113,6 +118,7 @@ pub struct RetiredKeyShown {
 
 /// The last sequence number of each domain of a federation. The next operation in a domain uses a higher one.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Sequences {
     /// The federation.
     pub federation: FederationId,

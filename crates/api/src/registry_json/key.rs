@@ -80,6 +80,7 @@ impl KeyQuery {
 
 /// A page of the attestors' keys of a federation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct AttestorPage {
     /// The federation that vouches for the keys. Anyone can register one.
@@ -92,6 +93,7 @@ pub struct AttestorPage {
 
 /// The holder and the standing of a key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct KeyShown {
     /// The key, hex.
@@ -103,7 +105,7 @@ pub struct KeyShown {
     pub standing: String,
     /// The federation that vouches for the key. Anyone can register one.
     pub federation: Option<Voucher>,
-    /// The key's role in that federation.
+    /// The key's role in its federation.
     pub role: Option<KeyRole>,
     /// Time at which the key was first rotated or revoked.
     pub revoked_at: Option<String>,
@@ -111,7 +113,7 @@ pub struct KeyShown {
     pub grace_until: Option<String>,
     /// The author of its revocation, unless it is in use or was only rotated.
     pub revoked_by: Option<Revoker>,
-    /// That author's claim of when the key was stolen. It invalidates no receipt.
+    /// The revoker's claim of when the key was stolen. It invalidates no receipt.
     pub stolen_since: Option<String>,
     /// The key in use that replaced it, hex.
     pub successor: Option<String>,

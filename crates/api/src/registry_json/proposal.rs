@@ -13,6 +13,7 @@ use super::{WhichProposals, rfc3339};
 
 /// A proposal in a list.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ProposalBrief {
     /// The proposal's id, hex.
     pub id: String,
@@ -36,6 +37,7 @@ pub struct ProposalBrief {
 
 /// A page of proposals, the newest first.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ProposalPage {
     /// The proposals.
     pub proposals: Vec<ProposalBrief>,
@@ -45,6 +47,7 @@ pub struct ProposalPage {
 
 /// Every detail of a proposal.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ProposalShown {
     /// The proposal's id, hex.
     pub id: String,
@@ -80,6 +83,7 @@ pub struct ProposalShown {
 
 /// One federation's approval.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ApprovalShown {
     /// The approving federation.
     pub federation: FederationId,
@@ -91,6 +95,7 @@ pub struct ApprovalShown {
 
 /// One federation's rejection.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RejectionShown {
     /// The rejecting federation.
     pub federation: FederationId,
@@ -100,6 +105,7 @@ pub struct RejectionShown {
 
 /// A witness team's testimony.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct TestimonyShown {
     /// The witness team's federation.
     pub federation: FederationId,
@@ -111,6 +117,7 @@ pub struct TestimonyShown {
 
 /// Requirements of a proposal, met and unmet, with the ballots if the council votes on it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RequirementsShown {
     /// The proposal's id, hex.
     pub proposal: String,

@@ -10,6 +10,7 @@ use super::rfc3339;
 
 /// One federation's trust in another.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct TrustShown {
     /// The trusting federation.
     pub source: FederationId,
@@ -52,6 +53,7 @@ impl From<TrustView> for TrustShown {
 
 /// A page of trust relations.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct TrustPage {
     /// The relations.
     pub trust: Vec<TrustShown>,
@@ -61,6 +63,7 @@ pub struct TrustPage {
 
 /// Progress of one federation's trust in another, and the requirements of the next cap.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct BootstrapShown {
     /// The trusting federation.
     pub source: FederationId,
@@ -98,6 +101,7 @@ pub struct BootstrapShown {
 
 /// Federations that may witness the proposals of another.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct EligibleWitnesses {
     /// The federation whose proposals are to be witnessed.
     pub proposer: FederationId,
@@ -111,6 +115,7 @@ pub struct EligibleWitnesses {
 
 /// An eligible witness.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct WitnessScore {
     /// The witness.
     pub federation: FederationId,

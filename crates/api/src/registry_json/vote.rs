@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 /// The state of a vote of the council.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct VoteShown {
     /// Number of seats that form a quorum of the present council.
@@ -18,6 +19,7 @@ pub struct VoteShown {
 
 /// A seat in a vote.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct VoterShown {
     /// The member's link key, hex.

@@ -2,7 +2,7 @@
 
 mod attestor;
 pub(crate) mod interruption;
-mod printing;
+pub(crate) mod printing;
 
 use std::{
     cell::OnceCell,

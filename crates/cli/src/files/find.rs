@@ -2,7 +2,7 @@
 
 mod audit;
 mod follow;
-mod similar;
+pub(crate) mod similar;
 
 use std::{
     ffi::{OsStr, OsString},

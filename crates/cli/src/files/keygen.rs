@@ -40,7 +40,8 @@ pub(crate) struct Arguments {
 }
 
 #[derive(Serialize)]
-struct NewKey {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct NewKey {
     /// Name of the attestor.
     name: String,
     /// The public key.

@@ -63,7 +63,8 @@ pub(crate) struct Arguments {
 
 /// The pack that was written, as `--json` prints it.
 #[derive(Serialize)]
-struct WrittenPack<'a> {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct WrittenPack<'a> {
     /// The pack.
     #[serde(serialize_with = "names::serialize")]
     file: &'a Path,

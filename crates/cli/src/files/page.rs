@@ -95,7 +95,8 @@ pub(crate) struct Arguments {
 
 /// The page that was written, as `--json` prints it.
 #[derive(Serialize)]
-struct WrittenPage<'a> {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct WrittenPage<'a> {
     /// The page.
     #[serde(serialize_with = "jurat_text::names::serialize")]
     file: &'a PathBuf,

@@ -41,7 +41,8 @@ pub(crate) struct Arguments {
 
 /// The result, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Resealed {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct Resealed {
     /// The key file.
     #[serde(serialize_with = "jurat_text::names::serialize")]
     key: PathBuf,

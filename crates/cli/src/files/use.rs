@@ -1,7 +1,7 @@
 //! `jurat use`
 
 mod forget;
-mod settings;
+pub(crate) mod settings;
 mod sources;
 
 use std::{

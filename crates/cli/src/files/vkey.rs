@@ -29,7 +29,8 @@ pub(crate) struct Arguments {
 }
 
 #[derive(Serialize)]
-struct VkeyJson {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct VkeyJson {
     /// Name of the key's owner.
     name: String,
     /// The public key under this name.

@@ -66,7 +66,8 @@ pub(crate) struct Arguments {
 
 /// A logged withdrawal, as `--json` prints it.
 #[derive(Serialize)]
-struct Logged {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct Logged {
     /// The file, folder, digest or receipt that led to the statement.
     file: String,
     /// The statement's place in the log.
@@ -89,6 +90,7 @@ struct Logged {
 
 /// A photo that only shares a size.
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct OtherPhoto {
     /// Its statement's place in the log.
     index: u64,
@@ -114,6 +116,7 @@ impl OtherPhoto {
 
 /// A photo that is not withdrawn.
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct LookAlike {
     /// Its statement's place in the log.
     index: u64,
@@ -142,6 +145,7 @@ impl LookAlike {
 
 /// A statement of a colleague or an earlier key.
 #[derive(Clone, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct StillStanding {
     /// Its place in the log.
     index: u64,

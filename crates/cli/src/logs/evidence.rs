@@ -1,10 +1,10 @@
 //! `jurat evidence`
 
-mod fork;
-mod history;
-mod member;
+pub(crate) mod fork;
+pub(crate) mod history;
+pub(crate) mod member;
 mod signers;
-mod subjects;
+pub(crate) mod subjects;
 
 use std::{
     ffi::OsString,

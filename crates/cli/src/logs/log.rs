@@ -1,15 +1,15 @@
 //! `jurat log`
 
-mod consistency;
-mod entry;
-mod export;
-mod fsck;
-mod import;
+pub(crate) mod consistency;
+pub(crate) mod entry;
+pub(crate) mod export;
+pub(crate) mod fsck;
+pub(crate) mod import;
 mod opaque;
-mod prove;
-mod prune;
-mod tail;
-mod withhold;
+pub(crate) mod prove;
+pub(crate) mod prune;
+pub(crate) mod tail;
+pub(crate) mod withhold;
 
 use clap::Subcommand;
 

@@ -173,7 +173,8 @@ pub(crate) struct ServeArguments {
 
 /// A log, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct MirrorJson {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct MirrorJson {
     /// The log's origin.
     origin: String,
     /// The directory of its copy.
@@ -372,7 +373,8 @@ fn absolute(sources: &[String], policy: &Policy) -> Result<Vec<String>, Failure>
 
 /// A log after `sync`, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Synced<'a> {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct Synced<'a> {
     #[serde(flatten)]
     log: &'a LogShown,
     /// The first entry in a copy that lacks the log's beginning; absent otherwise, and in `GET /logs`.

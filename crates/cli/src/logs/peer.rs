@@ -1,6 +1,6 @@
 //! `jurat peer`
 
-mod pull;
+pub(crate) mod pull;
 
 use std::{
     path::{Path, PathBuf},
@@ -140,7 +140,8 @@ enum Way {
 
 /// A peer, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct PeerJson {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct PeerJson {
     /// The log's origin.
     log: String,
     /// Its use: `sync`, `push` or `bootstrap`.
@@ -177,7 +178,8 @@ struct PeerJson {
 
 /// The result of an import, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct ImportedPeers {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct ImportedPeers {
     /// The number of peers that were not known before.
     new: usize,
     /// The manifest's peers from which the log is read now.

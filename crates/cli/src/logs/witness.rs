@@ -1,6 +1,6 @@
 //! `jurat witness`
 
-mod ask;
+pub(crate) mod ask;
 
 use std::{collections::BTreeSet, path::PathBuf, sync::Arc};
 
@@ -82,7 +82,8 @@ pub(crate) struct KeysArguments {
 
 /// A witness's keys, as `--json` prints them.
 #[derive(Debug, Serialize)]
-struct Keys {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct Keys {
     /// The Ed25519 key that verifies cosignatures of type 0x04.
     vkey: String,
     /// The ML-DSA-44 key that verifies cosignatures of type 0x06.
@@ -91,7 +92,8 @@ struct Keys {
 
 /// A log, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct WitnessedLogJson {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct WitnessedLogJson {
     /// The log's origin, which is the name of its keys.
     origin: String,
     /// Its keys; any of them may sign its checkpoints.

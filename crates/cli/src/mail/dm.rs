@@ -4,18 +4,18 @@ mod address;
 mod answer;
 mod download;
 mod erase;
-mod fetch;
+pub(crate) mod fetch;
 mod host;
-mod inbox;
+pub(crate) mod inbox;
 mod line;
 mod losses;
-mod metrics;
+pub(crate) mod metrics;
 mod recipient;
 mod send;
 mod sent;
 mod upload;
 mod words;
-mod write;
+pub(crate) mod write;
 
 use clap::Subcommand;
 

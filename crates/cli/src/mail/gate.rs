@@ -8,7 +8,7 @@ mod invite;
 mod list;
 mod members;
 mod post;
-mod read;
+pub(crate) mod read;
 pub(crate) mod readers;
 mod remove;
 mod rotate;

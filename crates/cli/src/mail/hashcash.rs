@@ -152,13 +152,14 @@ struct WidthArguments {
 
 /// A digest, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct DigestJson {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct DigestJson {
     /// `tapehash1`, `tapehash2`, `tapehash3` or `equihash`.
     algorithm: &'static str,
     /// Size of the function's program in bytes, if it has this parameter.
     #[serde(skip_serializing_if = "Option::is_none")]
     code_size: Option<u32>,
-    /// Length of its tape in units of 32 bytes, if it has this parameter.
+    /// Length of the function's tape in units of 32 bytes, if it has this parameter.
     #[serde(skip_serializing_if = "Option::is_none")]
     tape_size_multiplier: Option<u32>,
     /// Digest of the preimage.

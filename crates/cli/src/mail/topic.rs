@@ -1,7 +1,7 @@
 //! `jurat topic`
 
 mod list;
-mod post;
+pub(crate) mod post;
 mod price;
 mod query;
 mod tail;

@@ -81,7 +81,8 @@ pub(crate) struct Arguments {
 
 /// The backup, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Saved {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct Saved {
     /// The new directory.
     #[serde(serialize_with = "jurat_text::names::serialize")]
     dir: PathBuf,

@@ -42,6 +42,7 @@ pub(crate) struct Arguments {
 
 /// The result of a check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 enum Verdict {
     Ok,
@@ -53,7 +54,8 @@ enum Verdict {
 
 /// A check with its result, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Finding {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct Finding {
     /// `configuration`, `outgoing` (only if wrong), `data`, `clock`, `disk`, `process`, `council` if the node is
     /// running, `HTTP port` and `link port` if it is not, `network` (only if a member has another genesis),
     /// `member` for each other member, or instead `proxy`, `witnesses` (only if wrong), `alarm` for each other

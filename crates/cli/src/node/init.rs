@@ -2,7 +2,7 @@
 
 mod copy;
 pub(super) mod enrolment;
-mod follower;
+pub(crate) mod follower;
 pub(super) mod keys;
 mod mail;
 mod public;
@@ -91,7 +91,8 @@ fn not_for_guests() -> impl Iterator<Item = &'static str> {
 
 /// The new node, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct NewLog {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct NewLog {
     /// The log's origin.
     origin: String,
     /// The policy file.

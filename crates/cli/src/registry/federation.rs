@@ -1,12 +1,12 @@
 //! `jurat federation`
 
-mod enrolment;
+pub(crate) mod enrolment;
 mod expiry;
 mod keys;
 mod list;
 mod register;
 mod request_file;
-mod show;
+pub(crate) mod show;
 mod teams;
 mod typed_key;
 

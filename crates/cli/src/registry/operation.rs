@@ -1,11 +1,11 @@
 //! `jurat operation`, and code shared by all commands that submit operations to the registry.
 
-mod asking;
+pub(crate) mod asking;
 mod file;
 mod first_keys;
 mod needs;
 mod obstacle;
-mod show;
+pub(crate) mod show;
 mod sign;
 mod signatures;
 mod submit;

@@ -34,7 +34,8 @@ pub(crate) struct Arguments {
 
 /// The pending proposals, as `--json` prints them.
 #[derive(Debug, Serialize)]
-struct Pending {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct Pending {
     /// The federation that the answer is for.
     federation: FederationId,
     /// Proposals that the federation has not decided about.
@@ -46,6 +47,7 @@ struct Pending {
 }
 
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct PendingItem {
     /// The proposal's id.
     proposal: String,

@@ -1,7 +1,7 @@
 //! `jurat proposal`
 
 mod adoption;
-mod check;
+pub(crate) mod check;
 mod create;
 mod decide;
 mod list;

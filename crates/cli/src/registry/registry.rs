@@ -1,6 +1,6 @@
 //! `jurat registry`
 
-mod replay;
+pub(crate) mod replay;
 mod show;
 
 use clap::Subcommand;

@@ -123,6 +123,7 @@ pub enum GateAnswer {
 
 /// A post of this node.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct PostedJson {
     /// Id of the post in hexadecimal, which is the same for all members.
     pub id: String,
@@ -142,6 +143,7 @@ pub enum OutcomeJson {
 
 /// A gate.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct GateJson {
     /// The gate's id, in hexadecimal.
     pub id: String,
@@ -170,6 +172,7 @@ pub struct GateJson {
 
 /// A post or a change in a gate.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct NoteJson {
     /// The item's number in this gate on this node, from 1; your own post has that of the item before it.
     pub number: u64,
@@ -217,6 +220,7 @@ impl NoteJson {
 
 /// A post or a change, with its gate.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct PlacedNoteJson<'a> {
     /// The gate's id.
     pub gate: &'a str,

@@ -84,6 +84,7 @@ pub struct LossJson {
 
 /// A message that this node sent, with the details of its state.
 #[derive(Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct SentReport {
     /// The message.
     #[serde(flatten)]

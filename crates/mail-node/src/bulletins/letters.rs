@@ -38,6 +38,7 @@ pub(super) struct ToSend {
 
 /// A message that this node sent.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct SentJson {
     /// The message's id, in hexadecimal.
     pub id: String,
@@ -59,6 +60,7 @@ pub struct SentJson {
 
 /// A letter to this node's owner.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct LetterJson {
     /// The letter's id, in hexadecimal.
     pub id: String,
@@ -119,6 +121,7 @@ pub(super) fn are_far_apart(one: &str, other: &str) -> bool {
 
 /// The location of an entry in the log.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct OrderedJson {
     /// Index of the entry.
     pub index: u64,

@@ -1,106 +1,103 @@
-//! Shapes as JSON Schema.
+//! The schemas that `schemars` derives, reduced to what a reader of the JSON can rely on.
 
-use serde_json::{Value, json};
+use schemars::{SchemaGenerator, generate::SchemaSettings};
+use serde_json::{Map, Value, json};
 
-use crate::json::shape::{Field, Shape};
+use crate::json::{
+    phrases,
+    schema::{is_required, or_null, referred_name, visit, without_null},
+};
 
-/// The shapes that a document defines once, and refers to elsewhere.
-pub(crate) struct Definitions {
-    /// Their place in the document, such as `#/$defs`.
-    pub(crate) pointer: &'static str,
-    pub(crate) shapes: Vec<(String, Shape)>,
+/// The schemas of objects, by the names of their types.
+pub(crate) type Definitions = Map<String, Value>;
+
+pub(crate) fn generator() -> SchemaGenerator {
+    SchemaSettings::draft2020_12().for_serialize().into_generator()
 }
 
-impl Definitions {
-    /// Writes them as the members of an object.
-    pub(crate) fn members(&self, indent: &str) -> String {
-        let members =
-            self.shapes.iter().map(|(name, shape)| format!("\"{name}\": {}", self.definition(shape)));
-        members.collect::<Vec<_>>().join(",\n").replace('\n', &format!("\n{indent}"))
-    }
+/// Returns a generator's definitions. Strings, numbers and words have none, and are described where they are used.
+pub(crate) fn of(mut generator: SchemaGenerator) -> Definitions {
+    let (mut objects, mut scalars) = (Definitions::new(), Definitions::new());
+    for (name, mut schema) in generator.take_definitions(false) {
+        // `schemars` tells types of one name apart by numbers, which depend on the order of their use.
+        assert!(!name.ends_with(char::is_numeric), "{name}: give the type a `schemars(rename)`");
 
-    /// Writes a schema with one line for each field, in the order of the type.
-    fn definition(&self, shape: &Shape) -> String {
-        let schema = self.inline(shape);
-        let line = |object: &Value, key: &str| Some(format!("\"{key}\": {}", object.get(key)?));
-        let block = |lines: Vec<String>| format!("{{\n  {}\n}}", lines.join(",\n").replace('\n', "\n  "));
-
-        let mut lines: Vec<_> = ["type", "description", "anyOf", "required"]
-            .iter()
-            .filter_map(|key| line(&schema, key))
-            .collect();
-        if let Some(properties) = schema.get("properties") {
-            let fields = shape.fields().iter().filter_map(|field| line(properties, &field.name));
-            lines.push(format!("\"properties\": {}", block(fields.collect())));
-        }
-        block(lines)
-    }
-
-    fn schema(&self, shape: &Shape) -> Value {
-        match self.shapes.iter().find(|(_, named)| named == shape) {
-            Some((name, _)) => json!({ "$ref": format!("{}/{name}", self.pointer) }),
-            None => self.inline(shape),
+        visit(&mut schema, &simplify);
+        if schema.get("properties").is_some() || schema.get("anyOf").is_some() {
+            objects.insert(name, schema);
+        } else {
+            schema.as_object_mut().unwrap().remove("description");
+            scalars.insert(name, schema);
         }
     }
-
-    fn inline(&self, shape: &Shape) -> Value {
-        match shape {
-            Shape::Any => json!({}),
-            Shape::Boolean => json!({ "type": "boolean" }),
-            Shape::Integer => json!({ "type": "integer", "minimum": 0 }),
-            Shape::BasisPoints => json!({ "type": "integer", "minimum": 0, "maximum": 10_000 }),
-            Shape::Text => json!({ "type": "string" }),
-            Shape::Time => json!({ "type": "string", "format": "date-time" }),
-            Shape::Base64 => json!({ "type": "string", "contentEncoding": "base64" }),
-            Shape::Hex { digits } => {
-                json!({ "type": "string", "pattern": format!("^[0-9a-f]{{{digits}}}$") })
-            }
-            Shape::Word(words) => json!({ "type": "string", "enum": words }),
-            Shape::Nullable(inner) => or_null(self.schema(inner)),
-            Shape::List(inner) => json!({ "type": "array", "items": self.schema(inner) }),
-            Shape::Tuple(shapes) => {
-                assert!(shapes.iter().all(|shape| *shape == shapes[0]), "give the parts of {shapes:?} names");
-                let count = shapes.len();
-                json!({ "type": "array", "items": self.schema(&shapes[0]), "minItems": count, "maxItems": count })
-            }
-            Shape::Map(inner) => json!({ "type": "object", "additionalProperties": self.schema(inner) }),
-            Shape::Object { comment, fields, .. } => {
-                let required = fields.iter().filter(|field| !field.is_optional);
-                let required: Value = required.map(|field| field.name.as_str()).collect();
-                let properties: Value = fields.iter().map(|field| self.property(field)).collect();
-                json!({ "type": "object", "description": comment, "required": required, "properties": properties })
-            }
-            Shape::OneOf { comment, variants } => {
-                let variants: Value = variants.iter().map(|(_, shape)| self.schema(shape)).collect();
-                json!({ "description": comment, "anyOf": variants })
-            }
-        }
+    for schema in objects.values_mut() {
+        inline(schema, &scalars);
+        visit(schema, &narrow_fields);
     }
+    objects
+}
 
-    fn property(&self, field: &Field) -> (String, Value) {
-        let mut schema = self.schema(&field.shape);
-        schema["description"] = field.comment.as_str().into();
-        if field.comment.starts_with("URI of ") {
-            schema["format"] = "uri".into();
-        }
-
-        let bounds =
-            if schema["type"] == "array" { ["minItems", "maxItems"] } else { ["minimum", "maximum"] };
-        for (phrase, bound) in ["at least ", "at most "].into_iter().zip(bounds) {
-            if let Some((_, rest)) = field.comment.split_once(phrase)
-                && let Some(Ok(number)) = rest.split([' ', ',', ';', '.']).next().map(str::parse::<u64>)
-            {
-                schema[bound] = number.into();
+/// Replaces the references to these definitions by their content.
+pub(crate) fn inline(schema: &mut Value, definitions: &Definitions) {
+    visit(schema, &|schema| {
+        if let Some(mut definition) = referred_name(schema).and_then(|name| definitions.get(name)).cloned() {
+            if let Some(description) = schema.get("description") {
+                definition["description"] = description.clone();
             }
+            *schema = definition;
         }
-        (field.name.clone(), schema)
+    });
+}
+
+fn simplify(schema: &mut Value) {
+    let keywords = schema.as_object_mut().unwrap();
+    // These are about reading the type in Rust. Other readers must accept new fields.
+    keywords.remove("default");
+    keywords.remove("format");
+    keywords.retain(|keyword, value| keyword != "additionalProperties" || *value != false);
+
+    // Later paragraphs of a comment are for developers.
+    if let Some(Value::String(comment)) = keywords.get_mut("description") {
+        *comment = comment.split("\n\n").next().unwrap().replace('\n', " ");
+    }
+    if let Some(Value::Array(variants)) = keywords.remove("oneOf") {
+        keywords.extend(merged(&variants).as_object().unwrap().clone());
+    }
+    if keywords.contains_key("properties") {
+        keywords.entry("required").or_insert(json!([]));
     }
 }
 
-fn or_null(mut schema: Value) -> Value {
-    if schema["type"].is_string() && schema.get("enum").is_none() {
-        schema["type"] = json!([schema["type"], "null"]);
-        return schema;
+/// Describes an enum as a list of words, or as an object with an optional field for each variant.
+fn merged(variants: &[Value]) -> Value {
+    if variants.iter().all(|variant| variant["type"] == "string") {
+        // A variant with a comment has its own schema, and those without share one.
+        let words =
+            |variant: &Value| variant["enum"].as_array().cloned().unwrap_or(vec![variant["const"].clone()]);
+        return json!({ "type": "string", "enum": variants.iter().flat_map(words).collect::<Value>() });
     }
-    json!({ "anyOf": [schema, { "type": "null" }] })
+    let mut object = json!({ "type": "object" });
+    for variant in variants {
+        let name = variant["required"][0].as_str().unwrap();
+        object["properties"][name] = variant["properties"][name].clone();
+        object["properties"][name]["description"] = variant["description"].clone();
+    }
+    object
+}
+
+/// Adds what the fields' comments state. An optional field is left out instead of being null.
+fn narrow_fields(object: &mut Value) {
+    let fields = object.get("properties").and_then(Value::as_object).cloned().unwrap_or_default();
+    for (name, mut field) in fields {
+        let comment = field.as_object_mut().unwrap().remove("description");
+        let comment = comment.unwrap_or_else(|| unreachable!("`{name}` needs a comment: {object}"));
+
+        let mut narrowed = without_null(&field).unwrap_or(field.clone());
+        phrases::narrow(&mut narrowed, comment.as_str().unwrap());
+        if without_null(&field).is_some() && is_required(object, &name) {
+            narrowed = or_null(narrowed);
+        }
+        narrowed["description"] = comment;
+        object["properties"][name] = narrowed;
+    }
 }

@@ -4,10 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use crate::json::{
-    run::Printed,
-    tables::{HEADING, shape_in},
-};
+use crate::json::{page::HEADING, run::Printed, validation};
 
 const BLOCK: &str = "```json\n";
 /// Maximum length of a value that stays on one line, in bytes.
@@ -30,12 +27,9 @@ pub(crate) fn renew(page: &str, outputs: &BTreeMap<&str, Vec<Printed>>) -> Strin
         let mut parts = section.split(BLOCK);
         let mut renewed = parts.next().unwrap().to_owned();
         for (part, printed) in parts.zip(printed) {
-            let shape = shape_in(section).unwrap();
-            assert_eq!(shape.check(printed), Ok(()), "{command}: {}", printed.line);
-
             let (example, rest) = part.split_once("```").unwrap();
             let example: Value = serde_json::from_str(example).unwrap_or_default();
-            is_stale |= shape.check(&example).is_err() || fields(&example) != fields(printed);
+            is_stale |= validation::check(command, &example).is_err() || fields(&example) != fields(printed);
             renewed += &format!("{BLOCK}{}\n```{rest}", laid_out(&printed.line));
         }
         sections.push(renewed);

@@ -5,27 +5,24 @@
 
 mod definitions;
 mod examples;
+mod layout;
 mod openapi;
 mod output_schema;
+mod page;
+mod phrases;
 mod run;
-mod shape;
-mod source;
+mod schema;
 #[path = "../../../member/tests/support/mod.rs"]
 mod support;
 mod tables;
+mod validation;
 
-use crate::pages::keep_current;
-
-const PAGE: &str = "docs/json.md";
+use crate::{json::page::PAGE, pages::keep_current};
 
 #[test]
 fn schemas_are_those_of_the_types() {
     keep_current("crates/server/src/http/openapi.json", openapi::renew);
-    keep_current("docs/json.schema.json", |_| {
-        output_schema::of_page(
-            &std::fs::read_to_string(source::in_repository(PAGE)).unwrap().replace('\r', ""),
-        )
-    });
+    output_schema::shipped();
 }
 
 #[test]
@@ -34,7 +31,12 @@ fn tables_are_those_of_the_types() {
 }
 
 #[test]
-fn commands_print_what_the_page_shows() {
+fn commands_print_what_the_page_and_the_schema_describe() {
     let printed = run::all_commands();
+    for (command, lines) in &printed {
+        for line in lines {
+            assert_eq!(validation::check(command, line), Ok(()), "{command}: {}", line.line);
+        }
+    }
     keep_current(PAGE, |page| examples::renew(page, &printed));
 }

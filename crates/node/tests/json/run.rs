@@ -15,7 +15,7 @@ use jurat_gossip::peers::{BootstrapManifest, Role};
 use jurat_log::{Checkpoint, Note, Origin, TreeSize, UnixSeconds};
 use serde_json::Value;
 
-use crate::json::support;
+use crate::json::{support, validation};
 
 const PATIENCE: Duration = Duration::from_mins(1);
 
@@ -30,7 +30,10 @@ impl Printed {
     /// Advice has whole paths, which the page shows as if the commands had run in `/srv`.
     fn new(line: &str, dir: &Path) -> Self {
         let shown = line.trim_end().replace(dir.to_str().unwrap(), "/srv");
-        Self { line: shown, value: serde_json::from_str(line).unwrap() }
+        let value = serde_json::from_str(line).unwrap();
+        // This also covers the lines that become no example.
+        assert!(validation::is_described(&value), "the schema has no line like {line}");
+        Self { line: shown, value }
     }
 }
 
@@ -170,7 +173,8 @@ pub(crate) fn all_commands() -> BTreeMap<&'static str, Vec<Printed>> {
     let withdrawn =
         jurat(dir, &format!("withdraw report.txt --reason wrong --key ana.key --node {node} --json"));
     let similar = similar(dir, &node);
-    let notes = gate_notes(dir);
+    let posted = jurat(dir, "gate post council/node-1 snow --text closed --json");
+    let notes = lines(dir, "gate read council/node-1 snow --own --json");
     let metrics = jurat(dir, "dm metrics council/node-1 --json");
     drop(running);
     let fsck = jurat(dir, "log fsck council/node-1 --json");
@@ -183,6 +187,7 @@ pub(crate) fn all_commands() -> BTreeMap<&'static str, Vec<Printed>> {
         .chain([
             leaf,
             ("jurat witness ask", vec![witnessed]),
+            ("jurat gate post", vec![posted]),
             ("jurat gate read", notes),
             ("jurat dm metrics", vec![metrics]),
             ("jurat find --similar", vec![similar]),
@@ -273,12 +278,6 @@ fn imported_peers(dir: &Path, node: &str, network: &str) -> Printed {
 
     let signer = Vkey::new(name, SignatureType::Ed25519, key.verifying_key());
     jurat(dir, &format!("peer import reader seeds --signer {signer} --network {network} --json"))
-}
-
-/// Output of `jurat gate read` for the node's own post.
-fn gate_notes(dir: &Path) -> Vec<Printed> {
-    jurat(dir, "gate post council/node-1 snow --text closed --json");
-    lines(dir, "gate read council/node-1 snow --own --json")
 }
 
 /// Output of the commands for bulletins, in this network and in one that uses Equihash.

@@ -28,7 +28,7 @@ fn the_reference_has_every_file_of_a_node() {
     keep_current("docs/configuration.md", node_files::renew);
 }
 
-fn in_repository(path: &str) -> PathBuf {
+pub(crate) fn in_repository(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(path)
 }
 

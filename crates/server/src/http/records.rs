@@ -80,7 +80,8 @@ struct Payment {
 
 /// The answer to a submission.
 #[derive(Debug, Serialize)]
-struct Taken {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct Taken {
     /// Number of records that are in the log, or durable on this node and still to be ordered.
     accepted: usize,
     /// An answer for each record, in the same order.

@@ -9,6 +9,7 @@ use serde::Serialize;
 
 /// The answer to `GET /logs`.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub(crate) struct MirrorsShown {
     /// The logs, by origin.
     pub logs: Vec<LogShown>,
@@ -16,6 +17,7 @@ pub(crate) struct MirrorsShown {
 
 /// A mirrored log.
 #[derive(Debug, Clone, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct LogShown {
     /// The log's origin.
     pub origin: String,

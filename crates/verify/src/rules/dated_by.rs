@@ -13,6 +13,7 @@ use crate::rules::{
 
 /// Those who vouch for a date. Show it wherever you show the date.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct DatedBy {
     /// The operator who alone gives the date, and could have chosen any. Null for a council's date, or without a date.
@@ -27,6 +28,7 @@ pub struct DatedBy {
 
 /// An outside witness's own date.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct WitnessDate {
     /// The name of the witness's key.

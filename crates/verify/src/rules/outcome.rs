@@ -24,6 +24,7 @@ use crate::rules::{
 /// for a reader who asks for its type. It doesn't even then if its author has withdrawn a plain statement, and has none that
 /// stands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Outcome {
@@ -45,6 +46,7 @@ pub enum Outcome {
 
 /// The reason why a file is unchecked: the first of these that applies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Doubt {
@@ -66,6 +68,7 @@ pub enum Doubt {
 
 /// Something that only the log can tell about a file. See [`Verdict::not_asked`](crate::Verdict::not_asked).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Question {

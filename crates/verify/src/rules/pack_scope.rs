@@ -16,6 +16,7 @@ pub(crate) const LABEL_WIDTH: usize = 13;
 
 /// The extent of a pack, as `--json` prints it.
 #[derive(Debug, Clone, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct PackScope {
     /// The number of files in the pack.

@@ -26,6 +26,7 @@ use crate::rules::{
 
 /// The checks of one receipt against one file, as `--json` prints them.
 #[derive(Debug, Clone, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[expect(clippy::struct_excessive_bools, reason = "each is a field of the JSON")]
 #[non_exhaustive]
 pub struct Report {
@@ -144,6 +145,7 @@ pub struct Report {
 
 /// The part of a report that is about the file as a whole.
 #[derive(Debug, Clone, Default, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct Conclusion {
     /// True if the command accepts the file, the same in all of its lines. In the first line for a pack, true if it accepts
@@ -172,6 +174,7 @@ pub struct Conclusion {
 
 /// The statement on which an outcome rests.
 #[derive(Debug, Clone, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Decisive {
     /// Its place in the log.
     index: u64,

@@ -67,6 +67,7 @@ fn reason_in(predicate: &str) -> Option<String> {
 
 /// Whether a statement was withdrawn.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum WithdrawalStatus {
     /// The log has no withdrawal that counts.
@@ -80,6 +81,7 @@ pub enum WithdrawalStatus {
 
 /// The result of looking for a statement's withdrawal, as `--json` prints it.
 #[derive(Debug, Clone, Default, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct Withdrawal {
     /// The result of the search.

@@ -20,6 +20,7 @@ const MAX_LINES: u64 = 10;
 
 /// A receipt, as `--json` prints it.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub(crate) struct Attested {
     /// The attested file, or its manifest; with `--dsse` the envelope's file, or the subject of one of several
     /// envelopes.
@@ -49,7 +50,8 @@ pub(crate) struct Attested {
 
 /// A file that keeps itself or its manifest from being signed, as `--json` prints it.
 #[derive(Serialize)]
-struct Refused {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct Refused {
     /// The file, or the damaged receipt or manifest.
     #[serde(serialize_with = "names::serialize")]
     file: PathBuf,

@@ -1,6 +1,6 @@
 //! `jurat find --similar`: the signed and the disputed pictures that a copy resembles. The copy and its hash stay on this machine.
 
-mod json;
+pub(crate) mod json;
 mod pixels;
 mod words;
 

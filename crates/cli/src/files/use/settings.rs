@@ -31,7 +31,8 @@ const OVERRIDES: [(&str, &str); 4] = [
 
 /// The settings, as `--json` prints them.
 #[derive(Serialize)]
-struct UserSettings {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct UserSettings {
     /// The file with the settings, which may not exist yet.
     #[serde(serialize_with = "names::serialize")]
     config: PathBuf,
@@ -48,6 +49,7 @@ struct UserSettings {
 
 /// The settings of one log.
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct LogSettings {
     /// The file with the pinned history.
     #[serde(serialize_with = "names::serialize_optional")]

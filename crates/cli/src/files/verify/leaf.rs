@@ -23,7 +23,8 @@ use crate::{
 
 /// The verdict on the receipt of an entry, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct LeafVerdict {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct LeafVerdict {
     /// The entry's leaf hash, as given.
     leaf_hash: String,
     /// True if every check passed.

@@ -24,8 +24,9 @@ use crate::{
 
 /// The verdict on a proof about a file, as `--json` prints it.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[expect(clippy::struct_excessive_bools, reason = "each is a field of the JSON")]
-struct SubjectVerdict {
+pub(crate) struct SubjectVerdict {
     /// The digest of the file's content.
     sha256: String,
     /// True if the command succeeds: with `--absent` if nobody attested the file, and otherwise if it is trusted.

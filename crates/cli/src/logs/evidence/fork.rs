@@ -10,7 +10,8 @@ use jurat_text::names;
 
 /// The content of the evidence, as `--json` prints it.
 #[derive(Debug, Serialize)]
-pub(super) struct Fork {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct Fork {
     /// The evidence file.
     #[serde(serialize_with = "jurat_text::names::serialize")]
     file: PathBuf,
@@ -26,6 +27,7 @@ pub(super) struct Fork {
 }
 
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct Side {
     /// Size of this history.
     log_size: u64,

@@ -13,7 +13,8 @@ use crate::Failure;
 
 /// The content of the evidence, as `--json` prints it.
 #[derive(Debug, Serialize)]
-pub(super) struct Conflict {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct Conflict {
     /// The evidence file.
     #[serde(serialize_with = "jurat_text::names::serialize")]
     file: PathBuf,

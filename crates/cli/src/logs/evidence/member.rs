@@ -11,7 +11,8 @@ use jurat_text::names;
 
 /// The content of the evidence, as `--json` prints it.
 #[derive(Debug, Serialize)]
-pub(super) struct Lie {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct Lie {
     /// The evidence file.
     #[serde(serialize_with = "jurat_text::names::serialize")]
     file: PathBuf,
@@ -40,17 +41,19 @@ pub(super) struct Lie {
 
 /// The accused member, as the council's history describes it.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct AccusedMember {
     /// The member's name, according to the history.
     name: String,
-    /// Its voting key.
+    /// The member's voting key.
     vote_key: String,
-    /// Origin of its log.
+    /// Origin of the council's log.
     origin: String,
 }
 
 /// One of the two statements that exclude each other.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct Said {
     /// The batch of a vote.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -27,7 +27,8 @@ use crate::{
 
 /// The content of the evidence, as `--json` prints it.
 #[derive(Debug, Serialize)]
-pub(super) struct FalseMap {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct FalseMap {
     /// The evidence file.
     #[serde(serialize_with = "jurat_text::names::serialize")]
     file: PathBuf,

@@ -39,7 +39,8 @@ pub(crate) struct Arguments {
 
 /// The proof, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct ShownConsistency {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct ShownConsistency {
     /// Size of the kept checkpoint.
     old_size: u64,
     /// Its root.

@@ -25,7 +25,8 @@ pub(crate) struct Arguments {
 
 /// The entry, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct ShownEntry {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct ShownEntry {
     #[serde(flatten)]
     shown: EntryJson,
     /// The log size in the checkpoint against which the entry was checked.

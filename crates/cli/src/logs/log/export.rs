@@ -39,6 +39,7 @@ pub(crate) struct Arguments {
 
 /// The copy, as `--json` prints it.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub(crate) struct Exported {
     /// The new directory.
     #[serde(serialize_with = "jurat_text::names::serialize")]

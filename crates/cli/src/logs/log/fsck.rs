@@ -51,7 +51,8 @@ pub(crate) struct Arguments {
 
 /// The findings, as `--json` prints them.
 #[derive(Debug, Serialize)]
-struct ShownFindings {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct ShownFindings {
     /// The data directory.
     #[serde(serialize_with = "jurat_text::names::serialize")]
     data: PathBuf,
@@ -75,6 +76,7 @@ struct ShownFindings {
 }
 
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct FsckFinding {
     /// The faulty file.
     #[serde(serialize_with = "jurat_text::names::serialize")]

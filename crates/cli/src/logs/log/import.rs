@@ -63,7 +63,8 @@ struct SourceArguments {
 
 /// The result, as `--json` prints it.
 #[derive(Debug, Default, Serialize)]
-struct ImportedEntries {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct ImportedEntries {
     /// The number of attestations in the old log.
     attestations: u64,
     /// The number of its other entries, which have no meaning in another log.

@@ -9,6 +9,8 @@ use jurat_text::printable;
 
 /// The bytes of an entry. They are base64 in JSON; people see text as text.
 #[derive(Debug)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", schemars(with = "String", extend("contentEncoding" = "base64")))]
 pub(super) struct Opaque(pub(super) Vec<u8>);
 
 impl Serialize for Opaque {

@@ -35,7 +35,8 @@ pub(crate) struct Arguments {
 
 /// The proof, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct ShownInclusion {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct ShownInclusion {
     /// The entry's place in the log.
     index: u64,
     /// The entry's leaf hash.

@@ -32,7 +32,8 @@ pub(crate) struct Arguments {
 
 /// The result, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Pruned {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct Pruned {
     /// The directory of tiles.
     #[serde(serialize_with = "jurat_text::names::serialize")]
     dir: PathBuf,

@@ -54,6 +54,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// An entry, as `--json` prints it.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub(crate) struct EntryJson {
     /// The entry's place in the log.
     pub(super) index: u64,
@@ -137,6 +138,7 @@ impl EntryJson {
 
 /// A decision to erase an entry.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct ShownErasure {
     /// Index of the erased entry.
     index: u64,
@@ -146,6 +148,7 @@ struct ShownErasure {
 
 /// A registry operation.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct ShownOperation {
     /// The federation that submitted it.
     federation: String,
@@ -159,6 +162,7 @@ struct ShownOperation {
 
 /// The commitment to a private event, which is all that the public ever sees of it.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct ShownPrivate {
     /// The commitment, in hexadecimal.
     commitment: String,
@@ -168,6 +172,7 @@ struct ShownPrivate {
 
 /// The time at which the following operations were ordered.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct ShownTime {
     /// The batch's sequence.
     sequence: u64,
@@ -177,6 +182,7 @@ struct ShownTime {
 
 /// A request to change the council. `jurat council show` reports whether it took effect.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct ShownChange {
     /// The epoch that the change ends.
     epoch: u64,
@@ -198,6 +204,7 @@ struct ShownChange {
 }
 
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct ShownSubject {
     /// A subject's name, or null.
     name: Option<String>,

@@ -58,7 +58,8 @@ pub(crate) struct Arguments {
 
 /// The result, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct WithholdingJson<'a> {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct WithholdingJson<'a> {
     /// The entry's place in the log.
     index: u64,
     /// True, or false with `--undo`.

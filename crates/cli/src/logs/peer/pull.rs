@@ -43,7 +43,8 @@ pub(crate) struct Arguments {
 
 /// The result, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Pulled {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct Pulled {
     /// The verified size of the peer's log.
     log_size: u64,
     /// Its root.

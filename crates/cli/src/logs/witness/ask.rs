@@ -68,7 +68,8 @@ pub(crate) struct Arguments {
 
 /// A receipt, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct WitnessedReceipt {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct WitnessedReceipt {
     /// The receipt, to which the new lines were added.
     #[serde(serialize_with = "jurat_text::names::serialize")]
     file: PathBuf,

@@ -62,7 +62,8 @@ pub(crate) struct Arguments {
 
 /// An answer, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct AnswerJson {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct AnswerJson {
     /// Id of the answer, the same wherever it is fetched.
     id: String,
     /// The address of the node that answered.

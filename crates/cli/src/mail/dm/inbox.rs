@@ -59,7 +59,8 @@ pub(crate) struct Arguments {
 
 /// A message, as `--json` prints it.
 #[derive(Serialize)]
-struct InboxJson<'a> {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct InboxJson<'a> {
     #[serde(flatten)]
     letter: &'a LetterJson,
     /// Only with `from_anybody`: seven words that stand for the source's key.

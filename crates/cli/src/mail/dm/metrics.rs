@@ -24,7 +24,8 @@ pub(crate) struct Arguments {
 }
 
 #[derive(Debug, Serialize)]
-struct MetricsJson {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct MetricsJson {
     /// The metrics as text, in the format of Prometheus.
     metrics: String,
 }

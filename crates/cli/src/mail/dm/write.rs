@@ -85,7 +85,8 @@ pub(crate) struct Arguments {
 
 /// The message that was written, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct DraftJson {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct DraftJson {
     #[serde(flatten)]
     written: ReceivedJson,
     /// Only for a [sealed file](messages.md#files): the number of members to which it was uploaded.

@@ -79,7 +79,8 @@ struct GateCursor {
 
 /// A post or a change, as `--json` prints it.
 #[derive(Serialize)]
-struct PostJson<'a> {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct PostJson<'a> {
     #[serde(flatten)]
     placed: PlacedNoteJson<'a>,
     /// Only after a gap: how many of the author's earlier posts are known not to have arrived.

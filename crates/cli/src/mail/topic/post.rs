@@ -61,7 +61,8 @@ pub(crate) struct Arguments {
 
 /// The posted bulletin, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct PostReceiptJson {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct PostReceiptJson {
     #[serde(flatten)]
     posted: PostedJson,
     /// The promised work, in the network's unit.

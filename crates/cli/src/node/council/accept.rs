@@ -60,7 +60,8 @@ pub(crate) struct Arguments {
 
 /// A member of the new council, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Accepted {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct Accepted {
     /// The completed directory.
     #[serde(serialize_with = "jurat_text::names::serialize")]
     dir: PathBuf,

@@ -10,6 +10,7 @@ use crate::shared::history::spoken_id;
 
 /// The terms of a founding, as `--json` prints them.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub(super) struct Agreement {
     /// The log's origin.
     origin: String,
@@ -30,6 +31,7 @@ pub(super) struct Agreement {
 }
 
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct AgreedMember {
     /// The member's name.
     name: String,

@@ -39,7 +39,8 @@ pub(crate) struct Arguments {
 
 /// The result, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Cancelled {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct Cancelled {
     /// The newcomers that the node was waiting for; null if the node doesn't answer.
     invited: Option<Vec<String>>,
 }

@@ -46,7 +46,8 @@ pub(crate) struct Arguments {
 
 /// The new genesis, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct NewGenesis {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct NewGenesis {
     /// The written file.
     #[serde(serialize_with = "jurat_text::names::serialize")]
     genesis: PathBuf,

@@ -107,7 +107,8 @@ pub(super) struct NewcomerArguments {
 
 /// The request, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct JoinRequest {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct JoinRequest {
     /// The newcomer's directory, for `jurat run`.
     #[serde(serialize_with = "jurat_text::names::serialize")]
     dir: PathBuf,

@@ -37,7 +37,8 @@ pub(crate) struct Arguments {
 
 /// The request, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct LeaveRequest {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct LeaveRequest {
     /// The request, for `jurat council sign`.
     #[serde(serialize_with = "jurat_text::names::serialize")]
     change: PathBuf,

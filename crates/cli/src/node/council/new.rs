@@ -58,6 +58,7 @@ pub(crate) struct Arguments {
 
 /// The new council, as `--json` prints it.
 #[derive(Debug, Clone, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub(crate) struct Founded {
     /// The log's origin.
     pub(crate) origin: String,
@@ -70,6 +71,7 @@ pub(crate) struct Founded {
 
 /// A member of the new council.
 #[derive(Debug, Clone, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub(crate) struct FoundedMember {
     /// The node's name.
     pub(crate) name: String,

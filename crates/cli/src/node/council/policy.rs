@@ -29,7 +29,8 @@ pub(crate) struct Arguments {
 }
 
 #[derive(Serialize)]
-struct Printed {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct Printed {
     /// The log's origin.
     origin: String,
     /// The epoch of the policy.

@@ -74,7 +74,8 @@ pub(crate) struct Arguments {
 
 /// The founder, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct PreparedFounder {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct PreparedFounder {
     /// The node's directory, for `jurat run`.
     #[serde(serialize_with = "jurat_text::names::serialize")]
     dir: PathBuf,

@@ -83,7 +83,8 @@ impl Arguments {
 
 /// The result, as `--json` prints it.
 #[derive(Debug, Default, Serialize)]
-struct Prepared {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct Prepared {
     /// The member's name.
     name: String,
     /// True with `--lost`, and for a solo log.

@@ -40,7 +40,8 @@ pub(crate) struct Arguments {
 
 /// A council, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct CouncilJson {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct CouncilJson {
     /// The log's origin.
     origin: String,
     /// The network's id, which stands for its genesis.
@@ -58,6 +59,7 @@ struct CouncilJson {
 }
 
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct ShownMember {
     /// The replica id, which is never reused.
     id: u16,
@@ -72,6 +74,7 @@ struct ShownMember {
 }
 
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct ShownEpoch {
     /// The number of the epoch, from 0.
     epoch: u64,
@@ -89,7 +92,7 @@ struct ShownEpoch {
     /// The member with whose [rejoin](recovery.md) it began, if any.
     #[serde(skip_serializing_if = "Option::is_none")]
     rejoined: Option<String>,
-    /// True; only if that rejoin followed a disaster.
+    /// True; only if the epoch began with a rejoin that followed a disaster.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     disaster: bool,
     /// The approved proposal that authorised the change, if any.

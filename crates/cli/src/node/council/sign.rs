@@ -48,7 +48,8 @@ pub(crate) struct Arguments {
 
 /// The progress of the change, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct SignaturesJson {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct SignaturesJson {
     /// The signed file; of an invitation, the first.
     #[serde(serialize_with = "jurat_text::names::serialize")]
     change: PathBuf,

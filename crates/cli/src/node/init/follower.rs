@@ -26,7 +26,8 @@ use crate::{
 
 /// The new node, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct NewFollower {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct NewFollower {
     /// The origin of the log that it follows.
     origin: String,
     /// A copy of the policy file, or that of the council's last known epoch.

@@ -64,6 +64,7 @@ impl PublicArguments {
 
 /// The parts of a log for the public.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub(super) struct PublicLog {
     /// Its public address.
     url: String,

@@ -60,7 +60,8 @@ pub(crate) struct RequestArguments {
 
 /// A written request, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct WrittenRequest {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct WrittenRequest {
     /// The file with the request.
     #[serde(serialize_with = "jurat_text::names::serialize")]
     file: PathBuf,

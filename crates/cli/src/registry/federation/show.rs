@@ -28,7 +28,8 @@ pub(crate) struct Arguments {
 
 /// A federation, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Details {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct Details {
     #[serde(flatten)]
     shown: AsOf<FederationShown>,
     /// True if it has a seat, or the council [admitted](registry.md#admitting-a-federation) it.

@@ -83,6 +83,7 @@ pub(crate) struct AskArguments {
 
 /// Identifies an operation.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct Identity {
     /// The operation's id: the digest of the signed message.
     operation: String,
@@ -115,7 +116,8 @@ impl Identity {
 
 /// An operation in a file, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct WrittenOperation {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct WrittenOperation {
     /// The file with the operation.
     #[serde(serialize_with = "jurat_text::names::serialize")]
     file: PathBuf,
@@ -127,7 +129,8 @@ struct WrittenOperation {
 
 /// An operation in the log, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Taken {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct Taken {
     #[serde(flatten)]
     identity: Identity,
     /// The entry's place in the log.

@@ -11,6 +11,7 @@ use crate::shared::keys::key_names::KeyNames;
 
 /// A group of keys, some of which must sign.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub(super) struct Need {
     /// The keys whose signatures are needed: `admin`, a team, or new keys; without `--node` or `--log`, only the
     /// keys that the operation itself contains.

@@ -33,7 +33,8 @@ pub(crate) struct Arguments {
 
 /// An operation, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct OperationJson {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct OperationJson {
     /// The operation's id: the digest of the signed message.
     operation: String,
     /// Id of the network that it is for.

@@ -33,6 +33,7 @@ const BUNDLES_PER_DATE: u64 = 16;
 
 /// A key that a stolen one has brought in.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub(super) struct AddedKey {
     /// The key, hex.
     key: String,

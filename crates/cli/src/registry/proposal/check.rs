@@ -41,6 +41,7 @@ pub(crate) struct Arguments {
 
 /// The state of a proposal, as `--json` prints it.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub(crate) struct Checked {
     #[serde(flatten)]
     requirements: AsOf<RequirementsShown>,

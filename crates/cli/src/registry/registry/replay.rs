@@ -40,7 +40,8 @@ pub(crate) struct Arguments {
 
 /// The rebuilt registry, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Rebuilt {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct Rebuilt {
     /// The log's origin.
     origin: String,
     /// The epoch of the checkpoint's batch.
@@ -65,6 +66,7 @@ struct Rebuilt {
 
 /// The whole content of the registry.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct RegistryDump {
     /// All federations.
     federations: Vec<FederationShown>,

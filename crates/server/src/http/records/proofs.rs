@@ -41,7 +41,8 @@ pub(crate) struct Wanted {
 
 /// Proofs under one checkpoint.
 #[derive(Debug, Serialize)]
-struct RecordProofs {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct RecordProofs {
     /// The requested entries that the checkpoint covers and that this node publishes.
     entries: Vec<EntryProof>,
     /// The requested subjects, up to the first whose proof is costly. Ask `/api/v1/subjects` for the rest.
@@ -50,6 +51,7 @@ struct RecordProofs {
 
 /// An entry, with the proofs of its place and its date.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct EntryProof {
     /// Index of the entry.
     index: u64,
@@ -70,6 +72,7 @@ struct EntryProof {
 
 /// A subject's proof, with the entries that it commits to.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct ListedSubject {
     /// The response of `/api/v1/subjects` at the requested size.
     proven: ProvenSubject,

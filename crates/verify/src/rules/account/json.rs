@@ -8,6 +8,7 @@ use crate::rules::{dated_by::DatedBy, statement::Statement};
 
 /// All that became of a file.
 #[derive(Debug, Clone, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct AccountJson {
     /// False if there may be later words: the log was not searched, or a manifest vouches for the file.
     corrections_asked: bool,
@@ -21,6 +22,7 @@ pub struct AccountJson {
 
 /// The statements of one federation, or of one key.
 #[derive(Debug, Clone, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct AuthorJson {
     /// The federation that the log proves to hold the keys, or null.
     federation: Option<FederationId>,
@@ -45,6 +47,7 @@ struct AuthorJson {
 
 /// The earliest proof of a file.
 #[derive(Debug, Clone, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct FirstLogged {
     /// The entry's place in the log.
     index: u64,
@@ -56,6 +59,7 @@ struct FirstLogged {
 
 /// A statement's words, with their own date and signer.
 #[derive(Debug, Clone, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct WordsJson {
     /// The statement's place in the log.
     index: u64,
@@ -73,6 +77,7 @@ struct WordsJson {
 
 /// The withdrawals that give one reason.
 #[derive(Debug, Clone, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct RetractionJson {
     /// The reason, or null.
     reason: Option<String>,
@@ -86,6 +91,7 @@ struct RetractionJson {
 
 /// One file of a photo.
 #[derive(Debug, Clone, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct SizeJson {
     /// Its digest, as 64 hex digits.
     sha256: String,

@@ -9,6 +9,7 @@ use crate::rules::withdrawal::NODES_WORD;
 
 /// The standing of the key that attested, as `--json` prints it.
 #[derive(Debug, Clone, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(transform = jurat_api::schema::without_nulls))]
 #[expect(clippy::struct_excessive_bools, reason = "each is a field of the JSON")]
 #[non_exhaustive]
 pub struct AttestorKey {

@@ -30,6 +30,7 @@ pub struct Replayed {
 
 /// An entry that was refused when it was its turn.
 #[derive(Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ReplayRefusal {
     /// The index of the entry in the log.
     pub index: u64,

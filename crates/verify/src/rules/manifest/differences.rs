@@ -9,6 +9,7 @@ use super::{Content, Item, exclusions::Exclusions};
 
 /// The paths in which a folder differs from its manifest, and those that were not compared.
 #[derive(Debug, Clone, Default, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Differences {
     /// Listed paths that the folder lacks.
     pub missing: Vec<String>,

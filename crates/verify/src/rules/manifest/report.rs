@@ -10,6 +10,7 @@ use crate::rules::{dated_by::DatedBy, manifest::Differences};
 
 /// The manifest behind a verdict, as `--json` prints it.
 #[derive(Debug, Clone, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct ManifestReport {
     /// The manifest's path.
@@ -44,6 +45,7 @@ pub struct ManifestReport {
 
 /// A manifest of an earlier state of a folder.
 #[derive(Debug, Clone, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct Earlier {
     /// The manifest's path.

@@ -28,6 +28,7 @@ const MAX_BACKDATING: u64 = 90_000;
 
 /// A statement that a search found. It is serialised as `jurat find --json` prints it.
 #[derive(Debug, Clone, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Listing {
     /// The entry's place in the log.
     index: u64,
@@ -37,6 +38,7 @@ pub struct Listing {
     kind: &'static str,
     /// The attestor's vkey.
     #[serde(serialize_with = "as_text")]
+    #[cfg_attr(feature = "schema", schemars(with = "String"))]
     attestor: Vkey,
     /// The [fingerprint](formats.md#withdrawals) of the attestor's key.
     fingerprint: String,

@@ -12,6 +12,7 @@ use crate::rules::answers::withheld_warning;
 
 /// An entry that is erased or withheld. It is serialised as `jurat find --json` prints it.
 #[derive(Debug, Clone, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Missing {
     #[serde(flatten)]
     entry: RedactedEntry,

@@ -23,6 +23,7 @@ pub enum Watched {
 
 /// A change of a watched key. It is serialised as `jurat find --follow --json` prints it.
 #[derive(Debug, Clone, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct KeyChange {
     /// The place in the log of the entry that shows it.
     index: u64,

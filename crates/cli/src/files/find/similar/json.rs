@@ -12,7 +12,8 @@ use crate::shared::output::Output;
 
 /// A signed photo that a copy resembles. It never verifies the copy.
 #[derive(Serialize)]
-struct PhotoLine {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct PhotoLine {
     #[serde(flatten)]
     photo: SimilarPicture,
     #[serde(flatten)]
@@ -21,7 +22,8 @@ struct PhotoLine {
 
 /// The results that get no lines of their own, since programs take each line for a signed photo.
 #[derive(Serialize)]
-struct BadNews {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub(crate) struct BadNews {
     /// The disputed pictures that the copy resembles, the best match first.
     findings: Vec<DisputedPicture>,
     /// Withdrawn or disputed photos that may be other pictures, the nearest first.
@@ -32,6 +34,7 @@ struct BadNews {
 
 /// A picture that a signer disputes.
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct DisputedPicture {
     /// The signer's words against the picture.
     finding: Option<String>,
@@ -43,6 +46,7 @@ struct DisputedPicture {
 }
 
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 enum Closer {
     Finding,
@@ -51,6 +55,7 @@ enum Closer {
 
 /// A picture that a copy resembles.
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct SimilarPicture {
     /// The name of the log.
     origin: String,

@@ -10,6 +10,7 @@ const MAX_SHOWN: usize = 5;
 
 /// The differences between a copy and a signed photo. Small edits escape it.
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub(super) struct PixelComparison {
     /// The address or path of the signed file, whose digest was checked.
     file: String,
@@ -29,6 +30,7 @@ pub(super) struct PixelComparison {
 
 /// A rectangle, in percent of a picture's width and height.
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct PicturePart {
     /// Its left edge.
     left: u8,

@@ -1,0 +1,77 @@
+//! The types of the JSON in requests and responses. The tests generate the schemas in `openapi.json` from them.
+
+use jurat_api::{
+    bulletin_json, log_json, message_json,
+    registry_json::{self, AsOf},
+    status_json,
+};
+use schemars::{Schema, SchemaGenerator};
+
+use crate::{http::records, mirror};
+
+/// Adds the types to a generator's definitions, and returns a reference to each, with its name in `openapi.json`.
+/// Other objects are described where they are used.
+pub fn define_bodies(generator: &mut SchemaGenerator) -> Vec<(&'static str, Schema)> {
+    vec![
+        ("Receipt", generator.subschema_for::<log_json::ReceiptAnswer>()),
+        ("ProvenSubject", generator.subschema_for::<log_json::ProvenSubject>()),
+        ("Result", generator.subschema_for::<jurat_http::Answer>()),
+        ("Found", generator.subschema_for::<log_json::Found>()),
+        ("FoundAttestation", generator.subschema_for::<log_json::FoundAttestation>()),
+        ("Problem", generator.subschema_for::<jurat_http::Problem>()),
+        ("Status", generator.subschema_for::<status_json::Status>()),
+        ("Publishing", generator.subschema_for::<status_json::PublishingStatus>()),
+        ("MemberStatus", generator.subschema_for::<status_json::MemberStatus>()),
+        ("Mirrors", generator.subschema_for::<mirror::MirrorsShown>()),
+        ("MirroredLog", generator.subschema_for::<mirror::LogShown>()),
+        ("MirrorSource", generator.subschema_for::<status_json::SourceShown>()),
+        ("SubmittedOperation", generator.subschema_for::<jurat_api::SubmittedOperation>()),
+        ("SubmittedChange", generator.subschema_for::<jurat_api::SubmittedChange>()),
+        ("Summary", generator.subschema_for::<AsOf<jurat_api::MemberSummary>>()),
+        ("FederationBrief", generator.subschema_for::<registry_json::FederationBrief>()),
+        ("FederationPage", generator.subschema_for::<AsOf<registry_json::FederationPage>>()),
+        ("TeamShown", generator.subschema_for::<registry_json::TeamShown>()),
+        ("FederationShown", generator.subschema_for::<AsOf<registry_json::FederationShown>>()),
+        ("RetiredKeyShown", generator.subschema_for::<registry_json::RetiredKeyShown>()),
+        ("Sequences", generator.subschema_for::<AsOf<registry_json::Sequences>>()),
+        ("KeyShown", generator.subschema_for::<AsOf<registry_json::KeyShown>>()),
+        ("AttestorPage", generator.subschema_for::<AsOf<registry_json::AttestorPage>>()),
+        ("TrustShown", generator.subschema_for::<registry_json::TrustShown>()),
+        ("TrustPage", generator.subschema_for::<AsOf<registry_json::TrustPage>>()),
+        ("BootstrapShown", generator.subschema_for::<AsOf<registry_json::BootstrapShown>>()),
+        ("EligibleWitnesses", generator.subschema_for::<AsOf<registry_json::EligibleWitnesses>>()),
+        ("WitnessScore", generator.subschema_for::<registry_json::WitnessScore>()),
+        ("ProposalBrief", generator.subschema_for::<registry_json::ProposalBrief>()),
+        ("ProposalPage", generator.subschema_for::<AsOf<registry_json::ProposalPage>>()),
+        ("ProposalShown", generator.subschema_for::<AsOf<registry_json::ProposalShown>>()),
+        ("ApprovalShown", generator.subschema_for::<registry_json::ApprovalShown>()),
+        ("RejectionShown", generator.subschema_for::<registry_json::RejectionShown>()),
+        ("TestimonyShown", generator.subschema_for::<registry_json::TestimonyShown>()),
+        ("RequirementsShown", generator.subschema_for::<AsOf<registry_json::RequirementsShown>>()),
+        ("CollusionReport", generator.subschema_for::<AsOf<registry_json::CollusionReport>>()),
+        ("ReciprocityReport", generator.subschema_for::<AsOf<registry_json::ReciprocityReport>>()),
+        ("PartnerReport", generator.subschema_for::<registry_json::PartnerReport>()),
+        ("RiskAnswer", generator.subschema_for::<AsOf<registry_json::RiskAnswer>>()),
+        ("GraphFederation", generator.subschema_for::<jurat_trust::view::GraphFederation>()),
+        ("GraphTrust", generator.subschema_for::<jurat_trust::view::GraphTrust>()),
+        ("TrustGraph", generator.subschema_for::<AsOf<jurat_trust::view::TrustGraph>>()),
+        ("Records", generator.subschema_for::<jurat_api::Stretch>()),
+        ("RecordProofs", generator.subschema_for::<records::proofs::RecordProofs>()),
+        ("Growth", generator.subschema_for::<jurat_api::Growth>()),
+        ("SubmittedRecords", generator.subschema_for::<jurat_api::SubmittedRecords>()),
+        ("TakenRecords", generator.subschema_for::<records::Taken>()),
+        ("Posted", generator.subschema_for::<bulletin_json::PostedJson>()),
+        ("Bulletin", generator.subschema_for::<bulletin_json::BulletinJson>()),
+        ("Topics", generator.subschema_for::<bulletin_json::TopicsJson>()),
+        ("Topic", generator.subschema_for::<bulletin_json::TopicJson>()),
+        ("TopicBulletins", generator.subschema_for::<bulletin_json::TopicBulletinsJson>()),
+        ("Price", generator.subschema_for::<bulletin_json::PriceJson>()),
+        ("Upload", generator.subschema_for::<jurat_api::UploadTermsJson>()),
+        ("MessageTerms", generator.subschema_for::<message_json::MessageTermsJson>()),
+        ("Received", generator.subschema_for::<message_json::ReceivedJson>()),
+        ("Following", generator.subschema_for::<status_json::FollowingStatus>()),
+        ("PhotoSigners", generator.subschema_for::<jurat_api::PhotoSigners>()),
+        ("RedactedEntry", generator.subschema_for::<jurat_api::RedactedEntry>()),
+        ("Redactions", generator.subschema_for::<jurat_api::RedactionList>()),
+    ]
+}
