@@ -2,14 +2,11 @@
 
 import functools
 import os
-import re
 import urllib.parse
 
 import urllib3
 from urllib3.util import Url, parse_url
 
-from . import _direct
-from ._direct import MAX_IDLE_CONNECTIONS, MAX_SERVERS, PORTS, server_at
 from ._hosts import Scope, is_hidden, scope_of
 from ._proxy import SOCKS, goes_around, proxy_for
 from ._text import to_base64, unusable
@@ -17,18 +14,16 @@ from ._text import to_base64, unusable
 # Some firewalls refuse the default name of a library.
 HEADERS = {"user-agent": "jurat-python", "accept-encoding": "gzip"}
 MAX_REDIRECTS = 5
-REDIRECTS = (301, 302, 303, 307, 308)
 # Only these repeat a request with its body.
 EXACT_REDIRECTS = (307, 308)
-# A path and a query that need neither escapes nor the removal of dot segments.
-NORMAL_PATH = re.compile(r"((?:\w[\w.-]*/)*\w[\w.-]*)(?:\?([\w=&,-]+))?", re.ASCII)
+# Maximum number of idle connections that are kept to one server.
+MAX_IDLE_CONNECTIONS = 16
+PORTS = {"http": 80, "https": 443}
 
-Response = _direct.Response | urllib3.BaseHTTPResponse
 
-
-def send(log: str, path: str, body: bytes | None, timeout: float) -> Response:
+def send(address: str, body: bytes | None, timeout: float) -> urllib3.BaseHTTPResponse:
     """Follows redirects, and returns the response as soon as its header has arrived."""
-    url = _url_of(log, path)
+    url = parse_url(address)
     if url.scheme not in PORTS:
         raise unusable("a log's URL begins with http:// or https://")
     # An envelope has no line feed, so a body with one has several.
@@ -42,7 +37,19 @@ def send(log: str, path: str, body: bytes | None, timeout: float) -> Response:
         url = url._replace(auth=None)
 
     for _ in range(MAX_REDIRECTS + 1):
-        response = _send_once(url, headers, body, timeout)
+        proxy = proxy_for(url)
+        # A manager would parse the URL twice more, and only a proxy needs it whole.
+        pool = _pools(proxy) if proxy else _direct_pool(url.scheme, url.host, url.port)
+        response = pool.urlopen(
+            "POST" if body else "GET",
+            url.url if proxy else url.request_uri,
+            body=body,
+            headers=headers,
+            timeout=timeout,
+            retries=False,
+            redirect=False,
+            preload_content=False,
+        )
         to = _target_of(url, response)
         if not to:
             return response
@@ -56,39 +63,10 @@ def send(log: str, path: str, body: bytes | None, timeout: float) -> Response:
     raise unusable(f"the log redirects more than {MAX_REDIRECTS} times")
 
 
-def _url_of(log: str, path: str) -> Url:
-    """urllib3 checks a URL byte by byte, and a query for evidence has thousands."""
-    base = _base_of(log)
-    normal = NORMAL_PATH.fullmatch(path)
-    if not normal or not base.path or base.query is not None or base.fragment is not None:
-        return parse_url(f"{log}/{path}")
-    return base._replace(path=f"{base.path}{normal[1]}", query=normal[2])
-
-
-@functools.lru_cache(maxsize=MAX_SERVERS)
-def _base_of(log: str) -> Url:
-    return parse_url(f"{log}/")
-
-
-def _send_once(url: Url, headers: dict[str, str], body: bytes | None, timeout: float) -> Response:
-    if proxy := proxy_for(url):
-        return _pools(proxy).urlopen(
-            "POST" if body else "GET",
-            url.url,
-            body=body,
-            headers=headers,
-            timeout=timeout,
-            retries=False,
-            redirect=False,
-            preload_content=False,
-        )
-    if not url.scheme or not url.host:
-        raise ValueError("the URL has no host")
-    return server_at(url.scheme, url.host, url.port).send(url.request_uri, headers, body, timeout)
-
-
 @functools.cache
-def _pools(proxy: Url) -> urllib3.PoolManager:
+def _pools(proxy: Url | None) -> urllib3.PoolManager:
+    if not proxy:
+        return urllib3.PoolManager(maxsize=MAX_IDLE_CONNECTIONS)
     address = proxy._replace(auth=None)
     if proxy.scheme not in SOCKS:
         login = {"proxy-authorization": _basic(proxy.auth)} if proxy.auth else {}
@@ -103,17 +81,23 @@ def _pools(proxy: Url) -> urllib3.PoolManager:
     return SOCKSProxyManager(address._replace(scheme="socks5h").url, user, password, maxsize=MAX_IDLE_CONNECTIONS)
 
 
+@functools.lru_cache(maxsize=10)
+def _direct_pool(scheme: str | None, host: str | None, port: int | None) -> urllib3.HTTPConnectionPool:
+    return _pools(None).connection_from_host(host, port, scheme)
+
+
 if hasattr(os, "register_at_fork"):
     # Two processes that share a connection would read each other's responses.
     os.register_at_fork(after_in_child=_pools.cache_clear)
+    os.register_at_fork(after_in_child=_direct_pool.cache_clear)
 
 
 def _basic(login: str) -> str:
     return f"Basic {to_base64(urllib.parse.unquote_to_bytes(login if ':' in login else f'{login}:'))}"
 
 
-def _target_of(source: Url, response: Response) -> Url | None:
-    location = response.headers.get("location") if response.status in REDIRECTS else None
+def _target_of(source: Url, response: urllib3.BaseHTTPResponse) -> Url | None:
+    location = response.get_redirect_location()
     try:
         to = parse_url(urllib.parse.urljoin(source.url, location)) if location else None
     except ValueError:

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 import urllib3
 from urllib3.exceptions import HTTPError, InvalidHeader, ProtocolError
 
-from ._http import Response, send
+from ._http import send
 from ._json import object_in, text_of
 from ._parts import Parts
 from ._text import Failure, Unreadable, quoted
@@ -194,9 +194,9 @@ class Source:
         data = bytearray()
         # A submission counts as lost until a response says what became of it.
         self.lost_writes += bool(body)
-        with contextlib.closing(send(self.url, path, body, patience)) as response:
+        with contextlib.closing(send(f"{self.url}/{path}", body, patience)) as response:
             begun = time.monotonic()
-            while piece := response.read1(1 << 16):
+            while piece := response.read1(1 << 16, decode_content=True):
                 data += piece
                 if len(data) > MAX_ANSWER_BYTES or time.monotonic() > deadline:
                     raise unusable(f"the log's answer has more than {MAX_ANSWER_BYTES} bytes, or takes too long")
@@ -206,10 +206,10 @@ class Source:
         return Answer(response.status, _retry_after(response), bytes(data))
 
 
-def _retry_after(response: Response) -> int:
+def _retry_after(response: urllib3.BaseHTTPResponse) -> int:
     if "retry-after" not in response.headers:
         return 0
     try:
-        return math.ceil(urllib3.Retry().parse_retry_after(response.headers["retry-after"]))
+        return math.ceil(urllib3.Retry().get_retry_after(response) or 0)
     except (InvalidHeader, OverflowError, ValueError):
         return 0
