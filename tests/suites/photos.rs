@@ -3,6 +3,7 @@
 mod archives;
 mod bad_news;
 mod corrections;
+mod many;
 mod retractions;
 mod routine;
 mod thefts;

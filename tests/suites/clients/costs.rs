@@ -9,6 +9,7 @@ use std::{
 };
 
 use jurat_attest::{Attester, Batch, Claim, Council, Digest, Event, Files, Signer, Trust, Warning};
+use jurat_photo::Drawing;
 use jurat_tests::{Attestor, Http, until_true};
 use jurat_verify::{Location, Outcome, PinnedLog, Selection, Survey, Verifier};
 
@@ -86,7 +87,7 @@ fn commands_repeat_no_request_and_send_independent_ones_together() {
             "attest photo --caption better",
             "withdraw photo --reason staged",
         ];
-        scene.traffic(run, lines).iter().zip([2, 1, 3, 3]).all(|(traffic, most)| is_within(traffic, most))
+        scene.traffic(run, lines).iter().zip([2, 1, 3, 2]).all(|(traffic, most)| is_within(traffic, most))
     }));
 
     for (name, files, bundles) in [("few", 20, 0), ("many", 100, 3)] {
@@ -115,7 +116,7 @@ fn is_within_limits_on_a_terminal(scene: &Scene, run: u64) -> bool {
     [
         ("attest shown --caption first", 2, "receipt"),
         ("attest shown --caption better", 3, r#"readers now see: trusted, "better", which replaced "first""#),
-        ("withdraw shown --reason staged", 4, r#"readers now see: withdrawn, "staged""#),
+        ("withdraw shown --reason staged", 3, r#"readers now see: withdrawn, "staged""#),
     ]
     .into_iter()
     .all(|(line, round_trips, words)| {
@@ -124,6 +125,54 @@ fn is_within_limits_on_a_terminal(scene: &Scene, run: u64) -> bool {
         assert!(shown.success().stdout.contains(words), "{shown:?}");
         is_within(&meter.take(), round_trips)
     })
+}
+
+#[test]
+fn a_folder_is_attested_again_quietly_and_withdrawn_in_one_request() {
+    let scene = Scene::new();
+    // The log is read for the first folder, and asked about each file of the second.
+    for (folder, strangers) in [("read", 0), ("asked", 1000)] {
+        scene.folder(folder, 50);
+        scene.run("desk", &format!("attest -r {folder}")).success();
+        scene.log_all((0..=strangers).map(|number| ("other".into(), format!("{folder} {number}"))));
+        assert_eq!(scene.run("desk", &format!("attest -r {folder}")).success().stderr, "", "{folder}");
+    }
+
+    let [traffic] = scene.traffic(0, ["withdraw read --reason recalled"]);
+    let count = |method| traffic.requests.iter().filter(|line| line.starts_with(method)).count();
+    assert!(count("POST") == 1 && count("GET") <= 4, "{traffic:#?}");
+    scene.assert_outcomes("desk", "-r read --online", &["withdrawn"; 50]);
+
+    // Readers of a federation don't count what a key has logged before its enrolment.
+    let vkey = scene.run("desk", "vkey desk.key").success().stdout.clone();
+    fs::write(scene.dir.path().join("desk.pub"), vkey).unwrap();
+    scene.run("desk", "federation add-attestors desk.pub --key lab --key desk.key").success();
+    let again = scene.run("desk", "attest -r asked");
+    assert!(again.success().stderr.contains("enrol"), "{again:?}");
+}
+
+#[test]
+fn a_corrected_photo_is_withdrawn_in_two_round_trips() {
+    let scene = Scene::new();
+    assert!((1..=RUNS).any(|run| {
+        for (name, width) in [("large.png", 480), ("small.png", 300), ("alike.png", 270)] {
+            let drawing = Drawing::new(run.try_into().unwrap(), width, width * 2 / 3);
+            fs::write(scene.dir.path().join(name), drawing.png()).unwrap();
+        }
+        for line in ["--photo large.png --rendition small.png --caption first", "large.png --caption better"]
+        {
+            scene.run("desk", &format!("attest {line}")).success();
+        }
+        let [traffic] = scene.traffic(run, ["withdraw large.png --reason staged"]);
+
+        // The lists that come with the evidence have the look-alikes.
+        scene.run("desk", "attest --photo alike.png").success();
+        let meter = scene.meter(run);
+        let again = scene.run("metered", "withdraw large.png --reason staged --json");
+        assert_eq!(again.success().json()["look_alikes"].as_array().unwrap().len(), 1, "{again:?}");
+        assert!(meter.take().requests.iter().all(|line| !line.contains("/photos")));
+        is_within(&traffic, 2)
+    }));
 }
 
 #[test]

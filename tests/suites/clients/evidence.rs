@@ -264,6 +264,7 @@ fn requests_and_responses_have_limits() {
         (format!("trees={}", many("1", 33)), 400),
         (format!("trees={0}&entries={0}&held={0}", u64::MAX), 200),
         ("subjects=abc".into(), 400),
+        (format!("photos={}", many(&subject, 2)), 400),
         ("colour=red".into(), 400),
         ("size=0".into(), 404),
         (format!("size={}", u64::MAX), 404),
