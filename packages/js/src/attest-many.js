@@ -6,7 +6,7 @@ import { candidateOf } from "./candidate.js";
 import { Failure } from "./failure.js";
 import { Intent } from "./intent.js";
 import { refuseUnknown } from "./options.js";
-import { carryOut, planFor, warnOfStatus } from "./plan.js";
+import { carryOut, planFor, prefetchPasts, warnOfStatus } from "./plan.js";
 import { isAboutEntry } from "./submission.js";
 import { takingTurns } from "./turns.js";
 import { Writer } from "./writer.js";
@@ -148,9 +148,7 @@ class Run {
     }
     const writer = new Writer(intent.key, this.nodes);
 
-    // Only a public statement names its digest, and a withdrawn manifest may still stop a file's first one.
-    const named = isPrivate ? [] : files.filter(({ beside }) => beside.isPublished || beside.manifests.length === 0);
-    await writer.nodes.prefetch(writer.desk().wantsAbout(named.map(({ sha256 }) => sha256)));
+    if (!isPrivate) await prefetchPasts(files, writer);
     for (const job of batch) {
       await this.takeTurn();
       try {

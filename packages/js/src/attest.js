@@ -10,6 +10,7 @@ import { WriterNodes } from "./writer-nodes.js";
 
 /** @import { Beside } from "./candidate.js" */
 /** @import * as api from "./index.js" */
+/** @import { Plan } from "./plan.js" */
 
 /**
  * @param {api.Content | api.AuditEvent} file
@@ -38,10 +39,14 @@ export async function attestWith(lookBeside, file, key, node, anchor, options) {
   if (!options.vouchAgain) writer.nodes.receipts = candidate.beside.checkpoints ?? [];
   const plan = await planFor(candidate, intent, writer);
   await carryOut([plan], intent, writer);
+  return attestedBy(plan, writer);
+}
 
+/** Returns the result of a plan that was carried out, or throws the reason why it has no receipt. @param {Plan} plan @param {Writer} writer */
+export async function attestedBy(plan, writer) {
   const logged = await writer.resultOf(plan.submission, plan.sha256);
   warnOfStatus(plan);
-  const { record, manifest } = candidate;
+  const { record, manifest } = plan.candidate;
   const result = { ...logged, ...(record && { record }), ...(manifest && { manifest }) };
   // Only an event has no status.
   return /** @type {api.Attested} */ ({ ...result, status: plan.status, notices: plan.notices });

@@ -57,6 +57,13 @@ const STATUS_WARNINGS = {
   unknown: "is logged, but the node doesn't prove that it was neither withdrawn nor corrected",
 };
 
+/** Requests the evidence for many plans of public statements at once. @param {Pick<Candidate, "sha256" | "beside">[]} files @param {Writer} writer */
+export function prefetchPasts(files, writer) {
+  // A withdrawn manifest may still stop a file's first public statement, and then its digest stays private.
+  const named = files.filter(({ beside }) => beside.isPublished || beside.manifests.length === 0);
+  return writer.nodes.prefetch(writer.desk().wantsAbout(named.map(({ sha256 }) => sha256)));
+}
+
 /**
  * Throws if the file must not be signed. Warns before anything is logged.
  * @param {Candidate} candidate
@@ -176,7 +183,7 @@ async function publicPlan(candidate, intent, writer, desk) {
 /**
  * Submits the statements, and sets the status of those that are logged.
  * @param {Plan[]} plans
- * @param {Intent} intent
+ * @param {Pick<Intent, "type">} intent
  * @param {Writer} writer
  */
 export async function carryOut(plans, { type }, writer) {

@@ -4,19 +4,9 @@
 import * as crypto from "node:crypto";
 import * as portable from "./browser.js";
 
-/** Allocating a buffer takes longer than hashing a tree's node, so short inputs share this one. */
-const scratch = new Uint8Array(4096);
-
 /** @type {typeof portable.hash} */
 export function hash(...parts) {
-  const length = parts.reduce((sum, part) => sum + part.length, 0);
-  const whole = length <= scratch.length ? scratch.subarray(0, length) : new Uint8Array(length);
-  let end = 0;
-  for (const part of parts) {
-    whole.set(part, end);
-    end += part.length;
-  }
-  const octets = crypto.hash("sha256", whole, "latin1");
+  const octets = crypto.hash("sha256", portable.inScratch(parts), "latin1");
   const digest = new Uint8Array(octets.length);
   for (let at = 0; at < digest.length; at += 1) digest[at] = octets.charCodeAt(at);
   return digest;

@@ -1,5 +1,7 @@
 // Requests from a browser, where `fetch` decides about proxies, redirects and connections.
 
+import { piecesOf } from "../streams.js";
+
 /** Scripts can't tell a browser's proxy. @type {(named: string, other: string) => boolean} */
 export const goesAround = () => false;
 
@@ -9,16 +11,7 @@ export const goesAround = () => false;
 /** @param {URL} url @param {Request} request @returns {Promise<Response>} */
 export async function send(url, request) {
   const { status, headers, body } = await fetch(url, { ...request, ...caching(url) });
-  return { status, retryAfter: headers.get("retry-after"), body: piecesOf(body?.getReader()) };
-}
-
-/** Safari can't iterate over a stream. @param {ReadableStreamDefaultReader<Uint8Array>} [reader] */
-async function* piecesOf(reader) {
-  try {
-    for (let piece = await reader?.read(); piece?.value; piece = await reader?.read()) yield piece.value;
-  } finally {
-    await reader?.cancel();
-  }
+  return { status, retryAfter: headers.get("retry-after"), body: piecesOf(body) };
 }
 
 /**
