@@ -1,13 +1,16 @@
 // Files and folders that a reader chooses or drops, and their digests.
 
 import { digest } from "jurat";
+import { takingTurns } from "../../js/src/turns.js";
 import { button, element } from "./dom.js";
 import { ReaderError, say } from "./language.js";
+import { readEach, readStart } from "./reading.js";
 
 /**
  * @typedef {object} Picked
  * @property {string} path It begins with the chosen folder, if there is one.
  * @property {File} file
+ * @property {Uint8Array} [bytes] Its whole content, if that was kept.
  * @property {string} [host] Where the file came from, if a link named it.
  */
 /** @typedef {(files: Promise<Picked[]>) => void} Receiver */
@@ -134,6 +137,8 @@ async function walk(entry, files) {
 
 /** Work that reports nothing for so long says that it is waiting. */
 const SLOW_MS = 4000;
+/** Minimum time between two changes of the progress. Painting one costs more than checking a small file. */
+const PAINT_MS = 250;
 
 /** Work that shows its progress. The reader can stop it, and her next choice cancels it. */
 export class Task {
@@ -144,6 +149,11 @@ export class Task {
     /** Whether the reader has stopped the present work. Unlike cancelled work, it says how far it has come. */
     this.isStopped = false;
     this.reportedAt = 0;
+    /** The latest progress, if it is not shown yet. @type {{ text: () => Node, share: number } | null} */
+    this.unshown = null;
+    /** It runs while the shown progress must not change. @type {number | undefined} */
+    this.paintTimer = undefined;
+    this.takeTurn = takingTurns();
     this.label = element("span");
     this.bar = element("progress");
     this.wait = element("p", { className: "hint" });
@@ -166,6 +176,8 @@ export class Task {
     this.controller = new AbortController();
     this.isStopped = false;
     this.reportedAt = Date.now();
+    clearTimeout(this.paintTimer);
+    this.paintTimer = undefined;
     this.label.replaceChildren();
     this.stopButton.replaceChildren(say("button.stop"));
     const { signal } = this.controller;
@@ -209,45 +221,70 @@ export class Task {
 
   /** Shows progress, or throws if the work has ended. @param {AbortSignal} signal @param {Node} text @param {number} share */
   report(signal, text, share) {
+    this.reportLazily(signal, () => text, share);
+  }
+
+  /** Like `report`, for so many texts that few of them are shown. @param {AbortSignal} signal @param {() => Node} text @param {number} share */
+  reportLazily(signal, text, share) {
     if (signal.aborted) throw new Error("cancelled");
     this.place.hidden = false;
     this.reportedAt = Date.now();
+    this.unshown = { text, share };
+    if (this.paintTimer === undefined) this.showProgress();
+  }
+
+  showProgress() {
+    const { unshown } = this;
+    this.unshown = null;
+    this.paintTimer = undefined;
+    if (!unshown) return;
     this.wait.replaceChildren();
-    this.label.replaceChildren(text);
-    this.bar.value = share;
+    this.label.replaceChildren(unshown.text());
+    this.bar.value = unshown.share;
+    this.paintTimer = setTimeout(() => this.showProgress(), PAINT_MS);
   }
 
   /**
-   * Reports the next of several files, and lets the browser paint.
+   * Reports the next of several files, and gives the browser a turn if one is due.
    * @param {AbortSignal} signal
    * @param {import("./language.js").Key} action
    * @param {number} done
    * @param {number} total
    */
   async step(signal, action, done, total) {
-    this.report(signal, say(action, { number: done + 1, total }), done / total);
-    // Timers are slow in a tab that isn't shown.
-    if (!document.hidden) await new Promise((resolve) => setTimeout(resolve));
+    this.reportLazily(signal, () => say(action, { number: done + 1, total }), done / total);
+    await this.takeTurn();
   }
 
   /** Hashes files. The digest of one that can't be read is `null`. @param {Picked[]} files @param {AbortSignal} signal */
   async hash(files, signal) {
-    const total = files.reduce((sum, { file }) => sum + file.size, 0);
-    const hashed = [];
+    let done = 0;
+    const digests = await readEach(files, async (picked) => {
+      await this.step(signal, "progress.checking", done++, files.length);
+      return digestIfSmall(picked).catch(() => null);
+    });
+
+    const large = [...files.entries()].filter(([at]) => digests[at] === undefined);
+    const total = large.reduce((sum, [, { file }]) => sum + file.size, 0);
     let before = 0;
     /** @param {number} bytes */
     const progress = (bytes) => {
       const text = say("progress.reading", { done: Math.round((before + bytes) / MIB), total: Math.ceil(total / MIB) });
       this.report(signal, text, (before + bytes) / Math.max(total, 1));
     };
-
-    for (const picked of files) {
+    for (const [at, { file }] of large) {
       progress(0);
-      hashed.push({ ...picked, sha256: await digest(picked.file, { signal, progress }).catch(() => null) });
-      before += picked.file.size;
+      digests[at] = await digest(file, { signal, progress }).catch(() => null);
+      before += file.size;
     }
-    // This throws if the last file was cancelled, which must not pass for unreadable.
-    progress(0);
-    return hashed;
+    // A file that was cancelled must not pass for unreadable.
+    if (signal.aborted) throw new Error("cancelled");
+    return files.map((picked, at) => ({ ...picked, sha256: digests[at] ?? null }));
   }
+}
+
+/** @param {Picked} picked */
+async function digestIfSmall({ file, bytes: kept }) {
+  const { bytes, isWhole } = kept ? { bytes: kept, isWhole: true } : await readStart(file);
+  return isWhole ? digest(bytes) : undefined;
 }

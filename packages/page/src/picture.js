@@ -8,7 +8,7 @@ import { formatOf, MAX_PIXELS } from "./photo/file.js";
 
 /** @import { Picked } from "./files.js" */
 /** @import { Tone } from "./headline.js" */
-/** @typedef {{ content: Blob, host?: string, sha256?: string }} Picture */
+/** @typedef {{ content: Blob, type?: string, host?: string, sha256?: string }} Picture */
 
 const MAX_PICTURE_BYTES = 64 * MIB;
 
@@ -26,14 +26,14 @@ const SHOWN_TYPES = { JPEG: "image/jpeg", PNG: "image/png", GIF: "image/gif", We
  */
 export function pictureOf({ file, host }, beginning) {
   const format = formatOf(beginning);
-  return format ? { content: file.slice(0, file.size, SHOWN_TYPES[format]), host } : undefined;
+  return format ? { content: file, type: SHOWN_TYPES[format], host } : undefined;
 }
 
 /** Puts a picture after a card's headline. @param {HTMLElement} card @param {Picture} picture @param {Tone} tone */
-export function showPicture(card, { content, host }, tone) {
-  if (!content.type || content.size > MAX_PICTURE_BYTES) return;
+export function showPicture(card, { content, type, host }, tone) {
+  if (!type || content.size > MAX_PICTURE_BYTES) return;
   const image = element("img", {
-    src: URL.createObjectURL(content),
+    src: URL.createObjectURL(content.slice(0, content.size, type)),
     alt: say("picture.alt").textContent ?? "",
     draggable: false,
   });

@@ -113,9 +113,12 @@ export async function refreshHistory(source) {
   }
 }
 
+/** All questions through one look-up share its checkpoint and its evidence. @param {AbortSignal} [signal] */
+export const lookupAtNode = (signal) =>
+  new Lookup(new Source(".", signal, new Responses(false)), anchor(), council.provenSize);
+
 /** Asks the node that serves this page about a file. @param {Evidence} evidence @param {Options} options */
-export async function inquireAtNode(evidence, options) {
-  const lookup = new Lookup(new Source(".", options.signal, new Responses(false)), anchor(), council.provenSize);
+export async function inquireAtNode(evidence, options, lookup = lookupAtNode(options.signal)) {
   const ruling = await inquire(evidence, lookup, options);
   noteProofsIn(ruling);
   return ruling;

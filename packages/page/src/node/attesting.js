@@ -1,10 +1,5 @@
 // Attesting files: whatever becomes public is shown before anything is sent.
 
-import { attestWith } from "../../../js/src/attest.js";
-import { compareWithReceipts } from "../../../js/src/beside.js";
-import { checkFile } from "../../../js/src/claim.js";
-import { Failure, isOutage } from "../../../js/src/failure.js";
-import { inquire } from "../../../js/src/inquiry.js";
 import { Source } from "../../../js/src/source.js";
 import {
   byId,
@@ -28,36 +23,24 @@ import { report } from "../report.js";
 import { settings } from "../settings.js";
 import { nameIn, publicKeyIn } from "../signer.js";
 import { count } from "../text.js";
-import { anchor, inquireAtNode, noteProvenSize, refreshHistory } from "../trust.js";
-import { forVisitors } from "./api.js";
-import { remarksOn } from "./correction.js";
+import { refreshHistory } from "../trust.js";
 import { download } from "./download.js";
 import { enrolmentNotice, offerEnrolment, standingOf } from "./enrolment.js";
-import { asSentence, whyFailed } from "./failure.js";
+import { whyFailed } from "./failure.js";
 import { onPublish } from "./form.js";
 import { ownKey, showKey } from "./key.js";
 import { neighboursAmong } from "./neighbours.js";
-import { confirmRevival, hasOtherSizes } from "./past.js";
-import { clashAmong, describePhotos, flawOf, photoOptions, readPhotos, rootOf, warningsAbout } from "./photos.js";
+import { confirmRevival } from "./past.js";
+import { clashAmong, describePhotos, flawOf, readPhotos, rootOf, warningsAbout } from "./photos.js";
 import { readersNowSee } from "./readers.js";
+import { attestEach } from "./run.js";
 import { offerCrop } from "./screenshot.js";
 
-/** @import { Demands, Key, Standing } from "jurat" */
-/** @import { Neighbour } from "../../../js/src/beside.js" */
+/** @import { Key } from "jurat" */
 /** @import { Picked } from "../files.js" */
-/** @import { Headline, Result } from "../headline.js" */
-/** @import { Hashed, Photo } from "./photos.js" */
-/** @import { Screenshot } from "./screenshot.js" */
-
-/** A node that refuses this many files in a row won't take the rest either. */
-const MAX_FAILURES_IN_A_ROW = 3;
-
-const STOPPED = "You stopped this. It is safe to try again: nothing is logged twice.";
-const CHANGED = "Restore it, or choose it without its receipt to attest it as it is now.";
-/** @type {Headline} */
-const REFUSED = { tone: "bad", title: "Changed since its receipt, and not attested" };
-const TOO_EARLY =
-  "This very statement was logged before your key was enrolled, so it doesn't count as your organisation's. Choose the file again, and attest it with another caption.";
+/** @import { Result } from "../headline.js" */
+/** @import { Hashed } from "./photos.js" */
+/** @import { Ready } from "./run.js" */
 
 const task = new Task(byId("attested-busy"));
 const builtInPins = settings.attestors;
@@ -68,7 +51,7 @@ const NONE = Promise.resolve([]);
 /** The reader's choices, which are read again when they become photos. */
 const picks = { files: NONE, renditions: NONE };
 
-/** The files that are ready to be attested. @type {(Hashed & { neighbours?: Neighbour[], photo?: Photo, screenshot?: Screenshot | null })[]} */
+/** @type {Ready[]} */
 let chosen = [];
 
 const isPhoto = () => field("is-photo").checked;
@@ -268,7 +251,7 @@ const fateOfNames = () =>
     ? "becomes public in its address, if it gets one"
     : "stays private; the log gets a checksum of it, which can only confirm a guess";
 
-/** One statement is about all of these. @param {(typeof chosen)[number]} one @returns {Hashed[]} */
+/** One statement is about all of these. @param {Ready} one @returns {Hashed[]} */
 const filesOf = (one) => [one, ...(one.photo?.renditions ?? [])];
 
 /** @param {() => void} onSend */
@@ -299,7 +282,11 @@ async function attestAll(key, signal) {
   const { caption, finding } = predicate();
   const digests = filesOf(chosen[0]).map(({ sha256 }) => sha256);
   const vouchAgain = chosen.length === 1 && !finding && (await confirmRevival(digests, caption, key, signal));
-  const run = { key, standing, vouchAgain, signal };
+  const isRoutine = chosen.length > 1;
+  const run = { key, standing, caption, finding, publicity: publicity(), isRoutine, vouchAgain, signal };
+  const outcomes = await attestEach(chosen, run, (done) =>
+    task.step(signal, "progress.attesting", done, chosen.length),
+  );
 
   /** @type {Result[]} */
   const results = [];
@@ -309,30 +296,15 @@ async function attestAll(key, signal) {
   const remarks = [];
   /** The number of files without a receipt, by the cause. @type {Map<string, number>} */
   const missing = new Map();
-  let failures = 0;
-  let cause = "";
-  for (const one of chosen) {
+  for (const [one, { receipt, ruling, instead, notes = [], cause }] of outcomes) {
     const { path } = one;
-    if (failures < MAX_FAILURES_IN_A_ROW) {
-      try {
-        await task.step(signal, "progress.attesting", results.length, chosen.length);
-        const { receipt, ruling, instead, notes } = await attestOne(one, run);
-        remarks.push(...notes.map((text) => `${path}: ${text}`));
-        results.push({ path, ruling, instead });
-        failures = 0;
-        if (!receipt) continue;
-        const authors = ruling?.account?.authors ?? [];
-        if (authors.some(({ replaced, withdrawals }) => replaced.length + withdrawals.length > 0)) corrected.push(one);
-        attested.push(...filesOf(one).map(({ path, file }) => ({ path, file, receipt })));
-        continue;
-      } catch (error) {
-        cause = signal.aborted ? STOPPED : whyFailed(error, standing);
-        // Each further file would wait as long.
-        failures = signal.aborted || isOutage(error) ? MAX_FAILURES_IN_A_ROW : failures + 1;
-      }
-    }
-    results.push({ path, instead: { tone: "unchecked", title: "No receipt", advice: cause } });
-    missing.set(cause, (missing.get(cause) ?? 0) + 1);
+    remarks.push(...notes.map((text) => `${path}: ${text}`));
+    results.push({ path, ruling, instead });
+    if (cause) missing.set(cause, (missing.get(cause) ?? 0) + 1);
+    if (!receipt) continue;
+    const authors = ruling?.account?.authors ?? [];
+    if (authors.some(({ replaced, withdrawals }) => replaced.length + withdrawals.length > 0)) corrected.push(one);
+    attested.push(...filesOf(one).map(({ path, file }) => ({ path, file, receipt })));
   }
   if (attested.length > 0 && missing.size === 0) clearForm();
   else if (attested.length > 0) lockWords(true);
@@ -348,68 +320,4 @@ async function attestAll(key, signal) {
     attested.length > 0 && paragraph("Keep each receipt beside its file. Anyone who has both can check them offline."),
     report(results),
   );
-}
-
-/**
- * Returns a file's receipt, unless it was skipped, with the ruling on it and what its writer should know.
- * @param {(typeof chosen)[number]} one
- * @param {{ key: Key, standing?: Standing, vouchAgain: boolean, signal: AbortSignal }} run
- */
-async function attestOne(one, { key, standing, vouchAgain, signal }) {
-  const { path, sha256, photo } = one;
-  const { caption, finding } = predicate();
-  const beside = compareWithReceipts(one.neighbours ?? [], sha256, key.vkey, false);
-  // A finding is often about a changed file.
-  if (beside.notices.length > 0 && !finding) {
-    return { notes: [`${asSentence(beside.notices[0].message)} ${CHANGED}`], instead: REFUSED };
-  }
-  const shown = publicity();
-  const federations = standing?.federation ? [standing.federation.id] : [];
-  const pins = { attestors: [key.vkey], federations };
-  // Without a description of the photo, a caption inherits all its sizes and their addresses.
-  const inherits = caption && photo?.renditions.length === 0 && (await hasOtherSizes(sha256, key, signal));
-  // A routine run gives a new size the photo's current caption.
-  const addsSizes = !caption && !finding && !vouchAgain && Boolean(photo?.renditions.length);
-
-  let logged;
-  try {
-    logged = await attestWith(async () => ({ ...beside, notices: [] }), { sha256 }, key, ".", anchor(), {
-      name: baseName(path),
-      names: shown.withNames || undefined,
-      caption,
-      finding,
-      ...(photo && !inherits && photoOptions(photo, shown)),
-      routine: chosen.length > 1 || addsSizes,
-      vouchAgain,
-      signal,
-    });
-  } catch (error) {
-    if (!(error instanceof Failure && error.check === "withdrawn")) throw error;
-    const notes = [`${asSentence(forVisitors(error.message))} To vouch for it again, choose it alone.`];
-    return { notes, ruling: await inquireAtNode({ sha256, claims: [] }, { ...pins, signal }) };
-  }
-
-  const { receipt, verdict } = logged;
-  noteProvenSize(verdict.log_size);
-  const notes = remarksOn(logged);
-  if (inherits && shown.prefix) notes.push("It keeps its signed addresses. To change them, add its other sizes.");
-  const ruling = await ruleOnOwn(sha256, receipt, pins, signal);
-  const enrolled = ruling.atHand[0]?.verdict.attestor_key?.enrolled_index ?? 0;
-  if (verdict.index >= enrolled) return { receipt, ruling, notes };
-  return { receipt, ruling: await ruleOnOwn(sha256, receipt, { federations }, signal), notes: [...notes, TOO_EARLY] };
-}
-
-/**
- * The log answers a repeated statement with its first receipt, even if it was withdrawn since, so it is asked. If all
- * that it leaves open is the signer's own key, the page shows what a reader of the receipt will see.
- * @param {string} sha256
- * @param {string} receipt
- * @param {Demands} options
- * @param {AbortSignal} signal
- */
-async function ruleOnOwn(sha256, receipt, options, signal) {
-  const claims = [await checkFile({ sha256 }, { receipt: new TextEncoder().encode(receipt) }, anchor(), options)];
-  const ruling = await inquireAtNode({ sha256, claims }, { ...options, signal });
-  const isSound = ruling.doubt === "key-unproven" && ruling.decisive === ruling.atHand[0];
-  return isSound ? inquire({ sha256, claims }, null, options) : ruling;
 }

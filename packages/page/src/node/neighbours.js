@@ -3,6 +3,7 @@
 import { MAX_MANIFEST_BYTES, parseManifest, unedited } from "../../../js/src/manifest.js";
 import { MAX_RECEIPT_BYTES, readReceipt } from "../../../js/src/receipt.js";
 import { parseAttestation } from "../../../js/src/statement.js";
+import { readEach, readStart } from "../reading.js";
 import { beginning, MANIFEST_SUFFIX, RECEIPT_SUFFIX } from "../verify/selection.js";
 
 /** @import { Neighbour } from "../../../js/src/beside.js" */
@@ -10,7 +11,8 @@ import { beginning, MANIFEST_SUFFIX, RECEIPT_SUFFIX } from "../verify/selection.
 
 /** Returns `null` for a file that can't be read as such. @template T @param {Blob} file @param {number} limit @param {(bytes: Uint8Array) => T} parse */
 const parsed = (file, limit, parse) =>
-  beginning(file, limit)
+  readStart(file)
+    .then(({ bytes, isWhole }) => (isWhole ? bytes : beginning(file, limit)))
     .then(parse)
     .catch(() => null);
 
@@ -22,8 +24,12 @@ export async function neighboursAmong(picked) {
   /** @param {string} path @param {Neighbour} neighbour */
   const add = (path, neighbour) => found.set(path, [...(found.get(path) ?? []), neighbour]);
 
-  for (const { path: place, file } of picked.filter(({ path }) => RECEIPT_SUFFIX.test(path))) {
-    const attestation = await parsed(file, MAX_RECEIPT_BYTES, (bytes) => parseAttestation(readReceipt(bytes).extra));
+  const places = picked.filter(({ path }) => RECEIPT_SUFFIX.test(path));
+  const receipts = await readEach(places, async ({ path: place, file }) => ({
+    place,
+    attestation: await parsed(file, MAX_RECEIPT_BYTES, (bytes) => parseAttestation(readReceipt(bytes).extra)),
+  }));
+  for (const { place, attestation } of receipts) {
     if (!attestation) continue;
     const signed = place.replace(RECEIPT_SUFFIX, "");
     if (!MANIFEST_SUFFIX.test(signed)) {

@@ -74,9 +74,9 @@ export async function leftToRetract(sha256, key, signal) {
   return { left: taken.map(({ claim }) => claim.signed.id), hasGap: Boolean(gap) };
 }
 
-/** Whether the key or a colleague vouches for a file as one of several sizes. @param {string} sha256 @param {Key} key @param {AbortSignal} signal */
-export async function hasOtherSizes(sha256, key, signal) {
-  const desk = deskOf([sha256], key, signal);
+/** Whether the key or a colleague vouches for a file as one of several sizes. @param {string} sha256 @param {Desk} desk */
+export async function hasOtherSizes(sha256, desk) {
+  desk.expect([sha256]);
   const { statements } = await desk.pastOf(sha256);
   return photosAmong(statements.filter(desk.counts).filter(stands)).some(({ photo }) => countSizes(photo.files) > 1);
 }

@@ -2,7 +2,13 @@
 
 import { Failure, Unreadable } from "../../../js/src/failure.js";
 
-/** @typedef {{ path: string, file: Blob, sha256?: string | null }} Member Its digest is `null` if it can't be read. */
+/**
+ * @typedef {object} Member
+ * @property {string} path
+ * @property {Blob} file
+ * @property {Uint8Array} [bytes] Its whole content, if that was kept.
+ * @property {string | null} [sha256] `null` if it can't be read.
+ */
 /**
  * @typedef {object} Bag
  * @property {string} path The folder that stands for it, with a final slash.
@@ -39,8 +45,9 @@ export class Changed extends Failure {
 export const isLitter = (name) => LITTER.test(name);
 
 /** @param {Member} member @param {number} limit */
-export async function bytesOf({ path, file }, limit) {
-  if (file.size > limit) throw damaged(`${path} has more than ${limit} bytes`);
+export async function bytesOf({ path, file, bytes }, limit) {
+  if ((bytes?.length ?? file.size) > limit) throw damaged(`${path} has more than ${limit} bytes`);
+  if (bytes) return bytes;
   const buffer = await file.arrayBuffer().catch(() => null);
   if (!buffer) throw unreadable(path);
   return new Uint8Array(buffer);

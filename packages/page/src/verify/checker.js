@@ -8,6 +8,7 @@ import { Task } from "../files.js";
 import { isUnknownPicture, unchecked } from "../headline.js";
 import { listOf, ReaderError, say } from "../language.js";
 import { reservationNote } from "../notes.js";
+import { readEach } from "../reading.js";
 import { logFailure, report } from "../report.js";
 import { logAddresses, logHosts } from "../settings.js";
 import { offerSearch } from "../similar/panel.js";
@@ -58,8 +59,7 @@ export class Checker {
     this.link = undefined;
     const earlier = this.selection;
     const taken = Promise.all([earlier, picked]).then(async ([chosen, files]) => {
-      const added = [];
-      for (const file of files) added.push(await classify(file, expected));
+      const added = await readEach(files, (file) => classify(file, expected));
       return { refusals: await adoptAnchors(added), chosen: extend(chosen, added) };
     });
     this.selection = taken.then(

@@ -67,14 +67,17 @@ export async function checkAll(chosen, task, { signal, sources, asksLog }) {
     chosen.map(({ sha256, picture }) => [sha256, picture && sha256 ? { ...picture, sha256 } : undefined]),
   );
 
+  /** @param {Match} one */
+  const demandsOf = (one) => ({ ...pins(asked.has(one)), signal, name: one.path });
+  /** @param {Match} one */
+  const foresee = (one) => (asked.has(one) ? wantsAbout(one, isPrivate(one), demandsOf(one)) : []);
+
   /** @type {Result[]} */
   const results = [];
-  for (const one of matches) {
+  for await (const one of sources?.prefetching(matches, foresee) ?? matches) {
     await task.step(signal, "progress.checking", results.length, matches.length);
-    const demands = { ...pins(asked.has(one)), signal, name: one.path };
     /** @param {Lookup | null} lookup */
-    const question = (lookup) => checkMatch(one, { loose, isPrivate: isPrivate(one) }, lookup, demands);
-    if (asked.has(one)) await sources?.expect(() => wantsAbout(one, isPrivate(one), demands));
+    const question = (lookup) => checkMatch(one, { loose, isPrivate: isPrivate(one) }, lookup, demandsOf(one));
     const answer = await (sources && asked.has(one) ? sources.ask(question) : question(null));
     const result = answer && asked.has(one) ? news.note(one, answer) : answer;
     if (result) results.push({ ...result, picture: one.sha256 ? pictures.get(one.sha256) : undefined });
@@ -98,7 +101,8 @@ export async function checkAll(chosen, task, { signal, sources, asksLog }) {
     task,
     signal,
     loose,
-    sourcesFor: (file) => (asksLog || news.concerns(file) ? sources : undefined),
+    sources,
+    asksAbout: (file) => asksLog || news.concerns(file),
     claimsFor: (path, options) => furtherClaims(further.get(path), options),
   });
   for (const result of packed.results) {

@@ -3,7 +3,7 @@
 import { bestOf, gradeOf } from "../../../js/src/answers.js";
 import { failed } from "../../../js/src/claim.js";
 import { Failure } from "../../../js/src/failure.js";
-import { inquire } from "../../../js/src/inquiry.js";
+import { inquire, wantsOf } from "../../../js/src/inquiry.js";
 import { element, hint, localTime, paragraph, sentences } from "../dom.js";
 import { named } from "../explain.js";
 import { say } from "../language.js";
@@ -31,7 +31,8 @@ import { withOwnLastWord } from "./stranger.js";
  * @typedef {object} Context
  * @property {Task} task
  * @property {AbortSignal} signal
- * @property {(content: Content) => Sources | undefined} sourcesFor Those that are asked about a file, if any.
+ * @property {Sources} [sources]
+ * @property {(content: Content) => boolean} asksAbout Whether the sources are asked about a file.
  * @property {(path: string, options: Options) => Promise<Claim[]>} claimsFor Checks a file's receipts from outside the pack.
  * @property {Evidence["loose"]} loose What such receipts add.
  */
@@ -81,29 +82,44 @@ export class Pack {
 
   /** @param {Context} context */
   async judge(context) {
-    const cases = casesOf(this.recording);
+    const { task, signal, sources, asksAbout } = context;
+    const cases = casesOf(this.recording).map((packed) => {
+      const content = contentOf(packed, this.bag);
+      return { packed, content, isAsked: Boolean(sources) && asksAbout(content) };
+    });
+    /** A file inside an attested folder may get no verdict, and then no question. @param {(typeof cases)[number]} one */
+    const foresee = async ({ packed, isAsked }) =>
+      isAsked && packed.sha256 && !packed.isCovered
+        ? wantsOf((await this.gather(packed, this.lookup, context)).evidence, {})
+        : [];
+
     /** @type {Packed[]} */
     const results = [];
-    for (const [at, packed] of cases.entries()) {
-      await context.task.step(context.signal, "progress.checking", at, cases.length);
+    let done = 0;
+    for await (const { packed, content, isAsked } of sources?.prefetching(cases, foresee) ?? cases) {
+      await task.step(signal, "progress.checking", done++, cases.length);
       const own = await this.ask(packed, this.lookup, context);
       this.hasGaps ||= own.ruling.hasGaps;
       if (!needsVerdict(packed, own.ruling)) continue;
 
-      const content = contentOf(packed, this.bag);
-      const sources = context.sourcesFor(content);
-      const latest = await sources?.ask((lookup) => this.ask(packed, lookup, context));
-      results.push({ ...(latest ? newer(own, latest) : own), ...content, isAsked: Boolean(sources) });
+      const latest = isAsked && (await sources?.ask((lookup) => this.ask(packed, lookup, context)));
+      results.push({ ...(latest ? newer(own, latest) : own), ...content, isAsked });
     }
     return results;
   }
 
   /** @param {Case} packed @param {Lookup} lookup @param {Context} context */
-  async ask(packed, lookup, { signal, claimsFor, loose }) {
+  async gather(packed, lookup, { signal, claimsFor, loose }) {
     const path = this.bag.data + FILES + packed.name;
     const options = { ...pins(true), signal, name: path };
     const own = await evidenceOf(packed, this.recording, lookup, options);
     const evidence = { ...own, claims: [...own.claims, ...(await claimsFor(path, options))], loose };
+    return { path, options, evidence };
+  }
+
+  /** @param {Case} packed @param {Lookup} lookup @param {Context} context */
+  async ask(packed, lookup, context) {
+    const { path, options, evidence } = await this.gather(packed, lookup, context);
     const found = await inquireWithObjections(evidence, lookup, options);
     return { path, ...found, ruling: await withOwnLastWord(found.ruling, evidence, lookup, options) };
   }

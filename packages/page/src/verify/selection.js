@@ -1,5 +1,6 @@
 // What a reader has chosen so far, sorted by what the files contain.
 
+import { digest } from "jurat";
 import { natureOf } from "../../../js/src/nature.js";
 import { photoIn } from "../../../js/src/photo.js";
 import { readReceipt } from "../../../js/src/receipt.js";
@@ -8,6 +9,7 @@ import { encodingOf } from "../../../js/src/saved.js";
 import { parseAttestation } from "../../../js/src/statement.js";
 import { bagsAmong } from "../pack/bag.js";
 import { pictureOf } from "../picture.js";
+import { readStart } from "../reading.js";
 
 /** @import { StandIn } from "../../../js/src/loose.js" */
 /** @import { Picked } from "../files.js" */
@@ -50,12 +52,19 @@ export const beginning = async (file, length) => new Uint8Array(await file.slice
  * @returns {Promise<Chosen>}
  */
 export async function classify(picked, expected) {
-  const bytes = await beginning(picked.file, SNIFFED_BYTES).catch(() => null);
-  if (!bytes) return { ...picked, kind: "document", sha256: null };
+  const start = await readStart(picked.file).catch(() => null);
+  if (!start) return { ...picked, kind: "document", sha256: null };
 
-  const kind = kindOf(picked.path, new TextDecoder(encodingOf(bytes)).decode(bytes).trimStart(), expected);
-  if (kind !== "receipt") return { ...picked, kind, picture: pictureOf(picked, bytes) };
-  return { ...picked, kind, receipt: describeReceipt(await beginning(picked.file, RECEIPT_BYTES)) };
+  const whole = start.isWhole ? start.bytes : undefined;
+  const sniffed = start.bytes.subarray(0, SNIFFED_BYTES);
+  const kind = kindOf(picked.path, new TextDecoder(encodingOf(sniffed)).decode(sniffed).trimStart(), expected);
+  if (kind === "receipt") {
+    const receipt = describeReceipt(whole ?? (await beginning(picked.file, RECEIPT_BYTES)));
+    return { ...picked, kind, receipt, bytes: whole };
+  }
+  // A pack needs its proofs again. Other files could fill the memory.
+  const bytes = picked.path.endsWith(".proof") ? whole : undefined;
+  return { ...picked, kind, picture: pictureOf(picked, sniffed), bytes, ...(whole && { sha256: await digest(whole) }) };
 }
 
 /** @param {string} path @param {string} text @param {Chosen["kind"]} expected @returns {Chosen["kind"]} */

@@ -2,11 +2,15 @@
 
 import { gradeOf } from "../../../js/src/answers.js";
 import { Nodes } from "../../../js/src/nodes.js";
+import { takingTurns } from "../../../js/src/turns.js";
 import { anchor, council, extendHistory, noteProofsIn } from "../trust.js";
 
 /** @import { Want } from "../../../js/src/evidence.js" */
 /** @import { Lookup } from "../../../js/src/lookup.js" */
 /** @import { Result } from "../headline.js" */
+
+/** Number of files whose evidence is requested together. */
+const BATCH_FILES = 64;
 
 export class Sources {
   /** @param {URL[]} addresses @param {AbortSignal} signal */
@@ -16,9 +20,27 @@ export class Sources {
     this.knownSize = council.provenSize;
   }
 
-  /** Lets the first question share its round trip with the history. @param {() => Promise<Want[]>} foresee */
-  async expect(foresee) {
-    if (!this.nodes.chosen) this.nodes.expected = await foresee();
+  /**
+   * Yields each file after its evidence was requested with that of its neighbours. The first goes alone, since its
+   * request also chooses the node.
+   * @template T
+   * @param {T[]} files
+   * @param {(file: T) => Promise<Want[]> | Want[]} wantsAbout
+   */
+  async *prefetching(files, wantsAbout) {
+    const { nodes } = this;
+    const takeTurn = takingTurns(nodes.signal);
+    for (let from = 0, to = 1; from < files.length; from = to, to += BATCH_FILES) {
+      const batch = files.slice(from, to);
+      const wants = [];
+      for (const file of batch) {
+        await takeTurn();
+        wants.push(...(await wantsAbout(file)));
+      }
+      if (!nodes.chosen) nodes.expected = wants;
+      else if (batch.length > 1) await nodes.prefetch(wants);
+      yield* batch;
+    }
   }
 
   /** Returns the best answer to a question. @param {(lookup: Lookup) => Promise<Result | null>} question */
