@@ -30,6 +30,9 @@ export const isBrowser = () => globalThis.location !== undefined;
 /** A node has refused an entry. */
 export class Refusal extends Unreadable {}
 
+/** A connection has broken before the end of the response. */
+class Dropped extends Unreachable {}
+
 /** Returns each URL once, with a final slash. @param {import("./index.js").Nodes} nodes */
 export function urlsOf(nodes) {
   const urls = [nodes].flat().map((url) => new Source(url).url);
@@ -85,13 +88,16 @@ export class Source {
 
   /**
    * Sends a request that others can replace. A busy node is not waited for, and only an unreachable one is a failure.
+   * A broken connection is not one, since a proxy may drop just this route.
    * @param {string} path
    * @returns {Promise<Answer | null>}
    */
   attempt(path) {
     /** @param {unknown} error */
-    const ignore = (error) =>
-      error instanceof Unreadable && !(error instanceof Unreachable) ? null : Promise.reject(error);
+    function ignore(error) {
+      const isReplaceable = error instanceof Unreachable ? error instanceof Dropped : error instanceof Unreadable;
+      return isReplaceable ? null : Promise.reject(error);
+    }
     return this.watch(() => this.requestInTime(path).catch(ignore));
   }
 
@@ -154,7 +160,9 @@ export class Source {
     } catch (error) {
       if (this.signal?.aborted) throw this.signal.reason ?? new DOMException("the request was stopped", "AbortError");
       if (error instanceof Unreadable) throw error;
-      throw new Unreachable(
+      // Browsers report each network error as a `TypeError`, and don't tell its cause.
+      const isDropped = isBroken(error) || (isBrowser() && error instanceof TypeError);
+      throw new (isDropped ? Dropped : Unreachable)(
         "registry",
         certificateFault(error) ?? "the log can't be reached; check its URL, and any proxy",
       );

@@ -93,6 +93,7 @@ export class Log {
 
   /**
    * Returns the URL of a proxy that changes the answers to some paths: into another body, a status, or a whole response.
+   * A response with `isReset` resets the connection.
    * It changes each part of the evidence by its own path, unless `paths` matches the evidence route itself.
    */
   async proxy(test, paths, change) {
@@ -108,11 +109,12 @@ export class Log {
         const answer = await honest();
         const changed = paths.test(route) ? change(answer.body, { method, url: route, headers }) : answer.body;
         if (typeof changed === "number") return { status: changed };
-        return changed?.headers ? changed : { ...answer, body: changed };
+        return changed?.headers || changed?.isReset ? changed : { ...answer, body: changed };
       }
       const isSplit = isEvidence(url) && !paths.test(EVIDENCE);
       const told = await (isSplit ? retold(url, forward, respond) : respond(url, () => forward(url)));
-      response.writeHead(told.status, told.headers).end(told.body);
+      if (told.isReset) response.socket.resetAndDestroy();
+      else response.writeHead(told.status, told.headers).end(told.body);
     });
     await once(server.listen(0, "127.0.0.1"), "listening");
     test.after(() => server.close().closeAllConnections());

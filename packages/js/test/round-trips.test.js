@@ -186,6 +186,13 @@ describe("round trips", { skip }, () => {
     }
   });
 
+  test("single requests replace a route that resets its connection", async (t) => {
+    const node = await log.proxy(t, RegExp(EVIDENCE), () => ({ isReset: true }));
+    for (const [file, [receipt, outcome]] of Object.entries(files)) {
+      assert.equal(await outcomeOf(file, receipt, { node }), outcome, file);
+    }
+  });
+
   test("false parts make no verdict better, and missing ones change none", async (t) => {
     for (const [how, lie] of Object.entries(LIES_ABOUT_PARTS)) {
       const node = await log.proxy(t, RegExp(EVIDENCE), lie);

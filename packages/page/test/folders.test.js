@@ -191,3 +191,11 @@ test("a batch that is logged keeps its receipts, and is not called trusted, if t
     assert.deepEqual(outcomes, ["trusted", ...Array(4).fill("unchecked")]);
   }
 });
+
+test("single requests replace an evidence route whose connection breaks", async () => {
+  fill("dropped", 3);
+  await choose("dropped");
+  await page.route(/\/evidence/, (route) => route.abort("connectionreset"));
+  await attest();
+  await expectVerdict(page, "good", /All 3 files signed and unchanged/);
+});
