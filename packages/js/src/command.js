@@ -2,7 +2,7 @@
 // The command `jurat verify`, for those who have Node.js and not the program. `trusted` decides.
 
 // @ts-expect-error: the package is checked without the types of Node.js, which browsers lack
-import { existsSync, openAsBlob } from "node:fs";
+import { existsSync } from "node:fs";
 // @ts-expect-error: the package is checked without the types of Node.js
 import { readFile, stat } from "node:fs/promises";
 // @ts-expect-error: the package is checked without the types of Node.js
@@ -13,6 +13,7 @@ import process from "node:process";
 import { parseArgs } from "node:util";
 import { readAnchor } from "./anchor.js";
 import { digest } from "./digest.js";
+import { contentAt } from "./disk-file.js";
 import { fingerprint } from "./identity.js";
 import { receiptsBeside } from "./sidecars.js";
 import { bodyOf, Source } from "./source.js";
@@ -122,7 +123,7 @@ async function subjectOf(given) {
     return { content: { sha256 }, name: typed[1] ? given : null, path: sha256 };
   }
   if (!(await stat(given)).isFile()) throw new Error("this command checks only files");
-  return { content: await openAsBlob(given), name: basename(given), path: given };
+  return { content: await contentAt(given), name: basename(given), path: given };
 }
 
 /** @param {string} path @param {string} [receipt] @returns {Promise<api.Evidence[]>} */

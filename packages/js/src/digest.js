@@ -36,6 +36,8 @@ export async function digestWith(file, options, observe) {
 
 /** Whether a file will be read from its start. Returns `undefined` for an iterator, which doesn't tell. */
 function isUnread(file) {
+  // Each pass over a file on a disk opens it anew.
+  if (file.isUnread === true) return true;
   if (typeof file.readableDidRead === "boolean") return !file.readableDidRead && !file.readableEnded;
   if (typeof file.getReader !== "function") return file.next || file[Symbol.asyncIterator] ? undefined : true;
   try {

@@ -1,8 +1,6 @@
 // Files with their receipts beside them, under the names that `jurat verify` looks for. This module needs Node.js.
 
 // @ts-expect-error: the package is checked without the types of Node.js, which browsers lack
-import { openAsBlob } from "node:fs";
-// @ts-expect-error: the package is checked without the types of Node.js
 import { link, open, readFile, rm, stat } from "node:fs/promises";
 // @ts-expect-error: the package is checked without the types of Node.js
 import { basename, dirname, join } from "node:path";
@@ -13,6 +11,7 @@ import { MAX_BATCH_ITEMS } from "./batches.js";
 import { equal, hash, hex, toBytes, utf8 } from "./bytes.js";
 import { candidateOf } from "./candidate.js";
 import { parseCheckpoint } from "./checkpoint.js";
+import { contentAt } from "./disk-file.js";
 import { Failure } from "./failure.js";
 import { refuseUnknown } from "./options.js";
 import { MAX_RECEIPT_BYTES, readReceipt } from "./receipt.js";
@@ -53,13 +52,12 @@ export async function attestFiles(paths, key, node, anchor, keep, options = {}) 
  * @param {Folders} folders
  */
 async function opened(path, { vkey }, options, folders) {
-  // `openAsBlob` would report a missing file without its cause.
-  await stat(path);
+  const file = await contentAt(path);
   if (!options.private && !options.public) await refusePrivate(path, folders);
   const refusesChange = Boolean(options.refuseChanged || options.routine) && !options.acceptChanges;
   /** @param {string} sha256 */
   const lookBeside = (sha256) => whatReceiptsShow(path, sha256, vkey, refusesChange, folders);
-  return { file: /** @type {Blob} */ (await openAsBlob(path)), lookBeside };
+  return { file, lookBeside };
 }
 
 /** @type {typeof import("./node.js").saveReceipt} */
