@@ -17,6 +17,7 @@ use serde_json::json;
 use crate::{
     Failure, Photo, Signer, Warning,
     naming::{self, SignedFile, SignedName},
+    place::Place,
     secrets,
     standing::caption_in,
 };
@@ -292,6 +293,24 @@ impl Claim {
     pub(crate) fn sign(&self, signer: &Signer, file: &Path, digest: &Digest) -> Result<Attestation, Failure> {
         self.sign_subjects(signer, &[SignedFile::new(digest, self.name_of(file, digest))])
             .map_err(|failure| failure.about(&names::shown(file)))
+    }
+
+    /// Like [`sign`](Self::sign), but takes the signature from a receipt at the place if that has this very statement.
+    pub(crate) fn sign_for(
+        &self,
+        place: &Place,
+        signer: &Signer,
+        file: &Path,
+        digest: &Digest,
+    ) -> Result<Attestation, Failure> {
+        let subjects = naming::list([&SignedFile::new(digest, self.name_of(file, digest))]);
+        let signed =
+            signer.compose(&subjects, &self.predicate_type, self.predicate.as_deref()).and_then(|payload| {
+                place
+                    .intact_statement(&payload)
+                    .map_or_else(|| signer.sign_payload(payload), |known| Ok(known.clone()))
+            });
+        signed.map_err(|failure| failure.about(&names::shown(file)))
     }
 
     pub(crate) fn sign_subjects(

@@ -17,21 +17,26 @@ mod room;
 mod tests;
 
 use std::{
+    cell::RefCell,
     collections::BTreeMap,
     ffi::OsString,
     fs,
     io::{self, ErrorKind},
     iter::once_with,
     path::{Path, PathBuf},
+    string::FromUtf8Error,
 };
 
-use jurat_crypto::{Digest, Vkey};
-use jurat_log::{Attestation, MAX_RECEIPT_BYTES, Note, Origin, Receipt, Subject, validate_attestation};
+use jurat_crypto::{Digest, KeyCache, Vkey};
+use jurat_log::{
+    Attestation, Entry, MAX_RECEIPT_BYTES, Note, Origin, Receipt, STATEMENT_PAYLOAD_TYPE, Subject,
+    validate_attestation,
+};
 use jurat_os::files::{self, directory_of};
 use jurat_verify::{
     Anchor,
     files::sidecar::{RECEIPT_SUFFIX, entry_id, receipt_path},
-    rules::{StatementKind, is_receipt, restore_signed},
+    rules::{StatementKind, checkpoint, is_receipt, restore_signed},
 };
 use tempfile::TempPath;
 
@@ -55,6 +60,8 @@ pub(crate) struct Place {
     statements: Vec<(u64, Attestation)>,
     /// The contents for which those vouch.
     vouched: Vec<Digest>,
+    /// The places among those of the ones whose receipts lead to their roots.
+    intact: Vec<usize>,
 }
 
 /// A receipt that was written.
@@ -88,6 +95,7 @@ impl Place {
             content: None,
             statements: Vec::new(),
             vouched: Vec::new(),
+            intact: Vec::new(),
         }
     }
 
@@ -100,6 +108,7 @@ impl Place {
             content: None,
             statements: Vec::new(),
             vouched: Vec::new(),
+            intact: Vec::new(),
         }
     }
 
@@ -123,15 +132,32 @@ impl Place {
         if self.is_vacant {
             return self;
         }
-        let known = |path: PathBuf| entry_at(&path).filter(|(_, known)| known.attestor() == attestor);
+        let known = |path: PathBuf| receipt_at(&path).filter(|(_, known)| known.attestor() == attestor);
         let mut found: Vec<_> = self.usual_paths(attestor).into_iter().filter_map(known).collect();
-        found.sort_by_key(|(index, _)| *index);
+        found.sort_by_key(|(receipt, _)| receipt.index());
+        let intact = (0..found.len()).filter(|at| leads_to_root(&found[*at].0, &found[*at].1)).collect();
+        let found: Vec<_> =
+            found.into_iter().map(|(receipt, known)| (receipt.index().value(), known)).collect();
         let parsed = found.iter().filter_map(|(_, known)| validate_attestation(known).ok());
         let vouched = parsed
             .filter(|it| StatementKind::of(it.predicate_type(), it.predicate()) != StatementKind::Finding)
             .flat_map(|it| Vec::from_iter(it.subjects().iter().filter_map(Subject::sha256)))
             .collect();
-        Self { statements: found, vouched, ..self }
+        Self { statements: found, vouched, intact, ..self }
+    }
+
+    /// Returns the [statement](Self::statements) with a payload, unless its receipt is damaged. The log checks its signature.
+    pub(crate) fn intact_statement(&self, payload: &[u8]) -> Option<&Attestation> {
+        let mut intact = self.intact.iter().map(|at| &self.statements[*at].1);
+        intact.find(|known| known.payload_type() == STATEMENT_PAYLOAD_TYPE && known.payload() == payload)
+    }
+
+    /// Returns true if the first path has exactly this receipt, as it has for most files of a repeated run.
+    pub(crate) fn has(&self, receipt: &str) -> bool {
+        let fits = |there: fs::Metadata| there.is_file() && there.len() == receipt.len() as u64;
+        !self.is_vacant
+            && self.first.metadata().is_ok_and(fits)
+            && fs::read(&self.first).is_ok_and(|known| known == receipt.as_bytes())
     }
 
     /// The statements that were [read](Self::with_statements_by), oldest first. Their signatures are not verified.
@@ -345,8 +371,27 @@ fn has_receipts(dir: &Path) -> io::Result<bool> {
 
 /// Returns the index and the statement that a receipt claims.
 pub(crate) fn entry_at(path: &Path) -> Option<(u64, Attestation)> {
+    receipt_at(path).map(|(receipt, statement)| (receipt.index().value(), statement))
+}
+
+fn receipt_at(path: &Path) -> Option<(Receipt, Attestation)> {
+    thread_local! {
+        /// Parsing a key costs more than the rest of a receipt, and a folder has few.
+        static KEYS: RefCell<KeyCache> = const { RefCell::new(KeyCache::new()) };
+    }
     let receipt = Receipt::parse(read(path).ok()??.as_bytes()).ok()?;
-    Some((receipt.index().value(), Attestation::from_envelope(receipt.extra()).ok()?))
+    let entry = KEYS.with_borrow_mut(|keys| {
+        Entry::decode_with(&Attestation::entry_of_envelope(receipt.extra(), keys).ok()?, keys).ok()
+    });
+    let Entry::Attestation(statement) = entry? else { return None };
+    Some((receipt, statement))
+}
+
+/// Returns true if a receipt's proof leads from its statement to its checkpoint, which is not verified.
+fn leads_to_root(receipt: &Receipt, statement: &Attestation) -> bool {
+    let leaf = Entry::Attestation(statement.clone()).leaf_hash();
+    checkpoint(receipt.checkpoint())
+        .is_some_and(|it| receipt.proof().verify(receipt.index(), it.size(), &leaf, it.root()).is_ok())
 }
 
 /// Returns the checkpoint of a receipt. It is not verified.
@@ -384,7 +429,9 @@ fn read(path: &Path) -> io::Result<Option<String>> {
     };
     let mut bytes = Vec::with_capacity(length.min(MAX_RECEIPT_BYTES) + 1);
     io::Read::read_to_end(&mut io::Read::take(file, MAX_RECEIPT_BYTES as u64 + 1), &mut bytes)?;
-    Ok(Some(String::from_utf8_lossy(&restore_signed(bytes, is_receipt)).into_owned()))
+    Ok(Some(
+        String::from_utf8(restore_signed(bytes, is_receipt)).unwrap_or_else(FromUtf8Error::into_utf8_lossy),
+    ))
 }
 
 fn occupant(

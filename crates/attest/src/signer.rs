@@ -159,15 +159,25 @@ impl Signer {
         predicate_type: &str,
         predicate: Option<&str>,
     ) -> Result<Attestation, Failure> {
+        self.sign_payload(self.compose(subjects, predicate_type, predicate)?)
+    }
+
+    /// Returns the statement that [`sign_subjects`](Self::sign_subjects) would sign.
+    pub(crate) fn compose(
+        &self,
+        subjects: &str,
+        predicate_type: &str,
+        predicate: Option<&str>,
+    ) -> Result<Vec<u8>, Failure> {
         let placeholder = [Subject::unnamed(&Digest::of(b""))];
         let payload = Statement::compose(&placeholder, predicate_type, predicate, self.vkey()?)
             .map_err(|error| Failure::Usage(error.to_string()))?;
         // The subjects come before anything that the caller has written.
         let placeholder = serde_json::to_string(&placeholder).map_err(Failure::internal)?;
-        self.sign_payload(String::from_utf8_lossy(&payload).replacen(&placeholder, subjects, 1).into())
+        Ok(String::from_utf8_lossy(&payload).replacen(&placeholder, subjects, 1).into())
     }
 
-    fn sign_payload(&self, payload: Vec<u8>) -> Result<Attestation, Failure> {
+    pub(crate) fn sign_payload(&self, payload: Vec<u8>) -> Result<Attestation, Failure> {
         let vkey = self.vkey()?;
         secrets::refuse_in("the statement", &String::from_utf8_lossy(&payload))?;
 

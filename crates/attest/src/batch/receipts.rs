@@ -90,8 +90,9 @@ pub(super) fn keep_all(
     let directories = drafts.iter().flatten().filter_map(|draft| Some(directory_of(draft.text.as_deref()?)));
     let are_synced = drafts.len() > WRITERS && files::sync_file_systems(directories).unwrap_or(false);
     let is_all_new = drafts.iter().flatten().all(|draft| draft.text.is_some());
-    // Renaming locks the directory, so several threads would only wait for each other.
-    let threads = if are_synced && is_all_new { 1 } else { WRITERS };
+    let is_all_old = drafts.iter().flatten().all(|draft| draft.prepared.stands_alone && draft.text.is_none());
+    // Renaming locks the directory, so several threads would only wait for each other. Old receipts are only read.
+    let threads = if (are_synced && is_all_new) || is_all_old { 1 } else { WRITERS };
     let with_new_names =
         drafts.iter().flatten().filter_map(|draft| Some(directory_of(draft.text.as_deref()?).into()));
     let with_new_names: BTreeSet<PathBuf> = with_new_names.collect();
@@ -161,9 +162,13 @@ impl Saved {
         draft: Option<TempPath>,
         logged: &LoggedReceipt,
     ) -> Result<Self, Failure> {
-        let warnings = place.set_dead_aside(fresh)?;
-        let Kept { path, earlier } =
-            place.keep(fresh.attestation, fresh.receipt, fresh.origin, draft, fresh.anchor)?;
+        let is_in_place = draft.is_none() && place.has(fresh.receipt);
+        let warnings = place.set_dead_aside(fresh, is_in_place)?;
+        let Kept { path, earlier } = if is_in_place {
+            Kept { path: place.path().into(), earlier: None }
+        } else {
+            place.keep(fresh.attestation, fresh.receipt, fresh.origin, draft, fresh.anchor)?
+        };
         Ok(Self {
             file,
             receipt: path,

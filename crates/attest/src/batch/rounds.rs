@@ -368,7 +368,7 @@ impl Unsigned<'_> {
         let mut prepared = if let Some(photo) = described {
             photos.sign(signer, claim, photo, &place, reporter)?
         } else {
-            let attestation = claim.sign(signer, &selected.file, &digest)?;
+            let attestation = claim.sign_for(&place, signer, &selected.file, &digest)?;
             Prepared::new(selected.file, place, attestation)
         };
 

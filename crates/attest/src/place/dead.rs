@@ -46,15 +46,21 @@ impl Fresh<'_> {
 }
 
 impl Place {
-    /// Moves the dead receipts out of the places that a fresh one may take. Returns a warning for each.
-    pub(crate) fn set_dead_aside(&self, fresh: &Fresh<'_>) -> Result<Vec<Warning>, Failure> {
+    /// Moves the dead receipts out of the places that a fresh one may take. Returns a warning for each. `is_in_place` says that the
+    /// first path [has](Self::has) the fresh one already.
+    pub(crate) fn set_dead_aside(
+        &self,
+        fresh: &Fresh<'_>,
+        is_in_place: bool,
+    ) -> Result<Vec<Warning>, Failure> {
         let mut warnings = Vec::new();
         if self.is_vacant {
             return Ok(warnings);
         }
         let origin = Some(fresh.origin);
         let of_same_content = aside(&self.first, fresh.attestation, origin);
-        for path in self.candidates(fresh.attestation, origin).chain([of_same_content]) {
+        let candidates = self.candidates(fresh.attestation, origin).skip(is_in_place.into());
+        for path in candidates.chain([of_same_content]) {
             // Writing the fresh receipt reports a place that can't be read.
             let Ok(Some(known)) = read(&path) else { continue };
             if known == fresh.receipt || !fresh.contradicts(&known) {

@@ -15,6 +15,7 @@ use crate::{
         anchor::Signers,
         answers::{Answers, Need},
         keys::Keys,
+        verdict::Unconfirmed,
     },
     source::view::MAX_VIEW_AGE,
 };
@@ -116,12 +117,20 @@ impl<'a> PinnedLog<'a> {
         self.open.is_some()
     }
 
-    pub(crate) fn confirm(&self, verdicts: Vec<Verdict>) -> Result<Vec<Verdict>, Failure> {
+    /// Reports the verdicts on some files, in their order.
+    pub(crate) fn judge(
+        &self,
+        files: Vec<Unconfirmed>,
+        report: &mut dyn FnMut(Verdict),
+    ) -> Result<(), Failure> {
         // A log is opened only when a file needs it.
-        if verdicts.is_empty() {
-            return Ok(verdicts);
+        if files.is_empty() {
+            return Ok(());
         }
-        let (verifier, Some(log)) = self.open()? else { return Ok(verdicts) };
+        let (verifier, Some(log)) = self.open()? else {
+            files.into_iter().map(Unconfirmed::offline).for_each(report);
+            return Ok(());
+        };
         let first = (verifier, log);
         let mut refreshed = self.refreshed.borrow_mut();
 
@@ -137,11 +146,11 @@ impl<'a> PinnedLog<'a> {
         }
 
         let (verifier, log) = refreshed.as_ref().map_or(first, |(verifier, log)| (verifier, log));
-        let confirmed = verifier.confirm_all(verdicts, log, SystemTime::now());
+        verifier.confirm_each(files, log, SystemTime::now(), report);
         if is_due {
             self.next_refresh.set(Some(Instant::now() + MAX_VIEW_AGE.max(REFRESH_SPACING * start.elapsed())));
         }
-        Ok(confirmed)
+        Ok(())
     }
 }
 

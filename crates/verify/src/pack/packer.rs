@@ -255,13 +255,13 @@ fn ask(
 fn refuse_invalid(verdicts: &[Verdict], selection: &PackSelection) -> Result<(), PackError> {
     let mut failed = Vec::new();
     for verdict in verdicts {
-        let reports = verdict.reports();
+        let reports = verdict.checks();
         // The log may know a later version under the file's name, whose receipt is not at hand.
         let is_named =
             |report: &Report| report.has_signed_name || (!report.renamed && report.manifest.is_some());
         match verdict.path().strip_prefix(ROOT).ok().and_then(|name| selection.changed.get(name)) {
-            Some(changed) if !reports.iter().any(is_named) => failed.push(changed.clone()),
-            _ => failed.extend(reports.into_iter().filter(|report| !report.valid)),
+            Some(changed) if !reports.clone().any(is_named) => failed.push(changed),
+            _ => failed.extend(reports.filter(|report| !report.valid)),
         }
     }
 
@@ -285,11 +285,11 @@ impl Draft {
     /// Describes the withdrawals, thefts and missing entries of which readers will be told, each on one line.
     pub fn bad_news(&self) -> Vec<String> {
         let mut news = Vec::new();
-        for report in self.verdicts.iter().flat_map(Verdict::reports) {
+        for report in self.verdicts.iter().flat_map(Verdict::checks) {
             let file = names::shown(&report.file);
             if let Some(reason) = &report.reason {
                 news.push(format!("{file}: {}", printable(reason)));
-            } else if report.attestor_key.is_some_and(|key| key.signed_after_theft) {
+            } else if report.attestor_key.as_ref().is_some_and(|key| key.signed_after_theft) {
                 news.push(format!(
                     "{file}: a thief may have signed entry {}",
                     report.index.unwrap_or_default()
@@ -301,7 +301,7 @@ impl Draft {
 
     /// Returns false if a file's statements were all erased, or one is withheld.
     pub fn has_statements_of_all(&self) -> bool {
-        let mut reports = self.verdicts.iter().flat_map(Verdict::reports);
+        let mut reports = self.verdicts.iter().flat_map(Verdict::checks);
         reports.all(|report| report.valid || report.withdrawal.is_some())
     }
 

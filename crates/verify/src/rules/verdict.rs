@@ -56,6 +56,13 @@ pub struct Verdict {
     early: Option<Early>,
 }
 
+/// A file on which a log has yet to speak.
+pub(crate) struct Unconfirmed {
+    case: Case,
+    /// The verdict by the file's pack, if it is in one.
+    by_pack: Option<Box<Verdict>>,
+}
+
 /// A reader's question, with the evidence at hand.
 #[derive(Debug, Clone)]
 struct Case {
@@ -113,13 +120,15 @@ pub enum NotTrusted {
 }
 
 impl Criteria {
-    /// Judges a file again, with the answers of a log in place of any earlier ones.
-    pub(crate) fn judge_again(&self, verdict: &Verdict, asked: Asked<'_>) -> Verdict {
-        let confirmed = Case { criteria: self.clone(), ..verdict.case.clone() }.judge(Some(asked));
-        if verdict.is_by_pack && confirmed.may_miss_news_of(verdict) {
-            return Verdict { log_asked: true, ..verdict.clone() };
+    /// Judges a file with the answers of a log, in place of any earlier ones.
+    pub(crate) fn judge_again(&self, file: &Unconfirmed, asked: Asked<'_>) -> Verdict {
+        let confirmed = Case { criteria: self.clone(), ..file.case.clone() }.judge(Some(asked));
+        match &file.by_pack {
+            Some(earlier) if confirmed.may_miss_news_of(earlier) => {
+                Verdict { log_asked: true, ..*earlier.clone() }
+            }
+            _ => confirmed,
         }
-        confirmed
     }
 
     /// Returns the offline verdict on a file, from all of its evidence.
@@ -129,15 +138,25 @@ impl Criteria {
         digest: Option<Digest>,
         assessments: Vec<Assessment>,
     ) -> Verdict {
-        Case {
+        self.unconfirmed(file, digest, assessments).offline()
+    }
+
+    /// Like [`conclude`](Self::conclude), but leaves the judgement to a log.
+    pub(crate) fn unconfirmed(
+        &self,
+        file: &Path,
+        digest: Option<Digest>,
+        assessments: Vec<Assessment>,
+    ) -> Unconfirmed {
+        let case = Case {
             criteria: self.clone(),
             file: file.into(),
             digest,
             assessments,
             pack: None,
             unread_manifests: Vec::new(),
-        }
-        .judge(None)
+        };
+        Unconfirmed { case, by_pack: None }
     }
 
     /// Returns the verdict on a file in a pack, from its evidence and the answers that the pack has recorded.
@@ -164,7 +183,54 @@ impl Criteria {
     }
 }
 
+impl From<Verdict> for Unconfirmed {
+    fn from(verdict: Verdict) -> Self {
+        if verdict.is_by_pack {
+            Self { case: verdict.case.clone(), by_pack: Some(verdict.into()) }
+        } else {
+            Self { case: verdict.case, by_pack: None }
+        }
+    }
+}
+
+impl Unconfirmed {
+    /// Returns the verdict from the evidence at hand.
+    pub(crate) fn offline(self) -> Verdict {
+        self.by_pack.map_or_else(|| self.case.judge(None), |verdict| *verdict)
+    }
+
+    /// The checkpoint of the pack that has the file.
+    pub(crate) const fn pack_checkpoint(&self) -> Option<&Checkpoint> {
+        self.case.pack.as_ref()
+    }
+
+    /// Returns the first questions to a node. Beyond the file's digest, if a node may learn that, they name only what the
+    /// receipts at hand have published, and only for those whose checkpoint the log `reaches`.
+    pub(crate) fn first_needs(&self, reaches: impl Fn(&Checkpoint) -> bool) -> Vec<Need> {
+        if inquiry::has_fault(&self.case) {
+            return Vec::new();
+        }
+        let mut needs = Vec::from_iter(inquiry::digest_to_announce(&self.case).map(Need::Dated));
+        for genuine in self.case.wanted_receipts().filter(|it| reaches(&it.verified.endorsement.checkpoint)) {
+            let receipt = &genuine.verified;
+            needs.extend(receipt.subject.sha256().map(Need::Dated));
+            needs.extend([
+                Need::Held(receipt.index.value()),
+                Need::List(withdrawal_subject(&genuine.attestation)),
+                Need::Key(receipt.attestor.key().into()),
+                Need::Tree(receipt.endorsement.checkpoint.size().value()),
+            ]);
+        }
+        needs
+    }
+}
+
 impl Case {
+    /// The genuine receipts at hand that are of a kind that the reader asked for.
+    fn wanted_receipts(&self) -> impl Iterator<Item = &VerifiedReceipt> {
+        self.assessments.iter().filter(|given| given.counts()).filter_map(|given| given.genuine.as_deref())
+    }
+
     fn judge(mut self, asked: Option<Asked<'_>>) -> Verdict {
         let keys = asked.and_then(Asked::keys);
         let gathered = Keys::relied_on(keys, || {
@@ -327,40 +393,6 @@ impl Verdict {
         &self.answer_dated_by
     }
 
-    /// The checkpoint of the pack that has the file.
-    pub(crate) const fn pack_checkpoint(&self) -> Option<&Checkpoint> {
-        self.case.pack.as_ref()
-    }
-
-    /// The genuine receipts at hand that are of a kind that the reader asked for.
-    pub(crate) fn wanted_receipts(&self) -> impl Iterator<Item = &VerifiedReceipt> {
-        self.case
-            .assessments
-            .iter()
-            .filter(|given| given.counts())
-            .filter_map(|given| given.genuine.as_deref())
-    }
-
-    /// Returns the first questions to a node. Beyond the file's digest, if a node may learn that, they name only what the
-    /// receipts at hand have published, and only for those whose checkpoint the log `reaches`.
-    pub(crate) fn first_needs(&self, reaches: impl Fn(&Checkpoint) -> bool) -> Vec<Need> {
-        if self.outcome() == Outcome::Invalid {
-            return Vec::new();
-        }
-        let mut needs = Vec::from_iter(inquiry::digest_to_announce(&self.case).map(Need::Dated));
-        for genuine in self.wanted_receipts().filter(|it| reaches(&it.verified.endorsement.checkpoint)) {
-            let receipt = &genuine.verified;
-            needs.extend(receipt.subject.sha256().map(Need::Dated));
-            needs.extend([
-                Need::Held(receipt.index.value()),
-                Need::List(withdrawal_subject(&genuine.attestation)),
-                Need::Key(receipt.attestor.key().into()),
-                Need::Tree(receipt.endorsement.checkpoint.size().value()),
-            ]);
-        }
-        needs
-    }
-
     /// Returns true if an earlier verdict has bad news that this one's source has not disproved.
     fn may_miss_news_of(&self, earlier: &Self) -> bool {
         let has_gaps = matches!(self.doubt(), Some(Doubt::Incomplete | Doubt::KeyUnproven));
@@ -407,6 +439,11 @@ impl Verdict {
     /// Returns the reports of the [lines](Self::lines), as `--json` prints them.
     pub fn reports(&self) -> Vec<Report> {
         self.lines().into_iter().map(|line| line.report).collect()
+    }
+
+    /// Like [`reports`](Self::reports), but each has only the checks of its own receipt, and no conclusion.
+    pub fn checks(&self) -> impl Iterator<Item = &Report> + Clone {
+        self.lines.iter().map(|line| &line.report)
     }
 
     /// Returns the receipts and manifests that were passed over because they are about other content.

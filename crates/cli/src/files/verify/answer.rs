@@ -65,7 +65,7 @@ pub(super) fn headline(verdict: &Verdict, context: &Circumstances<'_>) -> String
 
 /// Returns true for a line in a list of checksums whose file is not there.
 fn is_unread(verdict: &Verdict) -> bool {
-    verdict.reports().iter().any(|report| report.read == Some(false))
+    verdict.checks().any(|report| report.read == Some(false))
 }
 
 /// Describes a verdict: the outcome, the signer, their current words with the date, and what came before.

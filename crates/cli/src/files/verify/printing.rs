@@ -69,7 +69,7 @@ impl<'a> Printer<'a> {
             // Even an old response shows more than none.
             Some(Doubt::Stale | Doubt::Incomplete) if verdict.as_of().is_none() => Some(OFFLINE),
             Some(Doubt::NoEvidence) if !self.asks_about_any_file => {
-                verdict.reports().iter().all(|report| report.is_absent).then_some(ONLINE)
+                verdict.checks().all(|report| report.is_absent).then_some(ONLINE)
             }
             _ => None,
         });
@@ -89,13 +89,13 @@ impl<'a> Printer<'a> {
         }
         let explanation = verdict.explain_mismatches(indirect::explain);
         let context = self.count(&verdict, explanation.as_deref());
-        let mut lines = verdict.lines();
-        for line in &mut lines {
-            line.report.conclusion.valid = context.refusal.is_none();
-            advise(&line.report);
-        }
+        verdict.checks().for_each(advise);
 
         if self.output.is_json() || self.arguments.details {
+            let mut lines = verdict.lines();
+            for line in &mut lines {
+                line.report.conclusion.valid = context.refusal.is_none();
+            }
             if let Some(advice) = context.advice.filter(|_| verdict.outcome() == Outcome::UnknownSigner) {
                 tell_once(&format!("the receipt is genuine, but {advice}"));
             }
@@ -108,15 +108,14 @@ impl<'a> Printer<'a> {
             return;
         }
 
-        let text = answer::describe(&verdict, &context);
         if let Some(total) = &mut self.total {
             let is_named = self.arguments.files.iter().any(|path| path == verdict.path());
-            if !is_named && total.hold(&verdict, &text, &context) {
+            if !is_named && total.hold(&verdict, &context) {
                 return;
             }
             total.count_shown();
         }
-        self.output.say(&text);
+        self.output.say(&answer::describe(&verdict, &context));
     }
 
     /// Returns the short answer about the command's only file, and the command's result.

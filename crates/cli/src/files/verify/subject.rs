@@ -194,7 +194,7 @@ fn judge_file(
 fn conclude(verdict: &Verdict, trust: &Trust<'_>, output: Output) -> (String, Result<(), Failure>) {
     let has_only_proof = verdict.doubt() == Some(Doubt::NoEvidence)
         && !verdict.log_asked()
-        && verdict.reports().iter().all(|report| report.is_absent);
+        && verdict.checks().all(|report| report.is_absent);
     let file = names::shown(verdict.path());
     let arguments = trust.arguments;
     match (has_only_proof, arguments.any_signer && arguments.predicate_type.is_none() && !arguments.strict) {

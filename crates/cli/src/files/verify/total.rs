@@ -37,16 +37,16 @@ struct GroupSummary {
 
 impl Total {
     /// Holds back a file's answer. Returns false if the file is an exception, which the caller prints.
-    pub(super) fn hold(&mut self, verdict: &Verdict, answer: &str, context: &Circumstances<'_>) -> bool {
+    pub(super) fn hold(&mut self, verdict: &Verdict, context: &Circumstances<'_>) -> bool {
         if !is_uneventful(verdict) {
             return false;
         }
         if context.refusal.is_none() && verdict.statement().is_some_and(Statement::is_plain) {
-            self.trusted.add(verdict, answer.into(), context);
+            self.trusted.add(verdict, context);
             return true;
         }
         let Some(summary) = GroupSummary::of_untrusted(verdict, context) else { return false };
-        self.untrusted.entry(summary).or_default().push(answer.into());
+        self.untrusted.entry(summary).or_default().push(answer::describe(verdict, context));
         true
     }
 
@@ -115,7 +115,7 @@ impl GroupSummary {
         // The account may lack the corrections and withdrawals of signers who are not trusted.
         let statements = verdict.statements_at_hand();
         let captions: BTreeSet<_> = statements.iter().filter_map(Statement::caption).collect();
-        let mut withdrawals = verdict.reports().into_iter().filter_map(|report| report.withdrawal);
+        let mut withdrawals = verdict.checks().filter_map(|report| report.withdrawal.as_ref());
         let is_ordinary = verdict.statement().is_none()
             && !statements.is_empty()
             && statements.iter().all(Statement::is_plain)
@@ -146,10 +146,10 @@ struct Trusted {
 }
 
 impl Trusted {
-    fn add(&mut self, verdict: &Verdict, answer: String, context: &Circumstances<'_>) {
+    fn add(&mut self, verdict: &Verdict, context: &Circumstances<'_>) {
         self.files += 1;
         self.is_offline |= !verdict.log_asked();
-        self.first_answer.get_or_insert(answer);
+        self.first_answer.get_or_insert_with(|| answer::describe(verdict, context));
         self.signers.extend(
             verdict.statement().map(|it| line("signed by", &answer::signer(it, !context.is_any_signer))),
         );

@@ -154,7 +154,7 @@ impl Survey {
                 Some((_, faults)) if faults.is_empty() => {}
                 Some((log, assessments)) => {
                     let view = FileEvidence { log, digest: None, assessments };
-                    panel.conclude(vec![(dir, vec![view])])?.for_each(&mut report);
+                    panel.conclude(vec![(dir, vec![view])], &mut report)?;
                 }
             }
         }
@@ -205,7 +205,7 @@ impl<'a> SharedMatcher<'a> {
                     break;
                 }
             }
-            self.conclude(files)?.for_each(&mut report);
+            self.conclude(files, &mut report)?;
             failure.map_or(Ok(()), Err)?;
         }
         Ok(())
@@ -287,8 +287,8 @@ impl<'a> SharedMatcher<'a> {
         for view in views {
             let log = &self.logs[view.log];
             let known = log.verifier().anchor().epoch();
-            let offline = || log.verifier().criteria.conclude(file, view.digest, view.assessments.clone());
-            if log.open_for(|| offline().first_needs(|_| true))?.0.anchor().epoch() > known {
+            let case = || log.verifier().criteria.unconfirmed(file, view.digest, view.assessments.clone());
+            if log.open_for(|| case().first_needs(|_| true))?.0.anchor().epoch() > known {
                 self.endorsed[view.log].clear();
                 has_grown = true;
             }
@@ -296,29 +296,42 @@ impl<'a> SharedMatcher<'a> {
         Ok(has_grown)
     }
 
-    /// Returns the gravest verdict on each file, in their order. Each log is asked about all of its files together.
+    /// Reports the gravest verdict on each file, in their order. Each log is asked about all of its files together.
     fn conclude(
         &self,
         mut files: Vec<(&Path, Vec<FileEvidence>)>,
-    ) -> Result<impl Iterator<Item = Verdict>, Failure> {
-        let mut ranked = vec![Vec::new(); files.len()];
+        mut report: impl FnMut(Verdict),
+    ) -> Result<(), Failure> {
+        // For each file, the number of logs that have yet to judge it, and their verdicts so far.
+        let mut ranked: Vec<_> = files.iter().map(|(_, views)| (views.len(), Vec::new())).collect();
+        let mut next = 0;
         for (number, log) in self.logs.iter().enumerate() {
             let mut places = Vec::new();
-            let mut offline = Vec::new();
+            let mut cases = Vec::new();
             for (place, (file, views)) in files.iter_mut().enumerate() {
                 for view in views.extract_if(.., |view| view.log == number) {
                     places.push(place);
-                    offline.push(log.verifier().criteria.conclude(file, view.digest, view.assessments));
+                    cases.push(log.verifier().criteria.unconfirmed(file, view.digest, view.assessments));
                 }
             }
-            for (place, verdict) in places.into_iter().zip(log.confirm(offline)?) {
-                ranked[place].push((rank(&verdict, log.verifier().trusts_anybody()), verdict));
-            }
+
+            let mut places = places.into_iter();
+            log.judge(cases, &mut |verdict| {
+                if let Some((open, verdicts)) = places.next().map(|place| &mut ranked[place]) {
+                    *open -= 1;
+                    verdicts.reserve_exact(1);
+                    verdicts.push((rank(&verdict, log.verifier().trusts_anybody()), verdict));
+                }
+                // A verdict is large, so it is passed on as early as the order allows.
+                while let Some((0, verdicts)) = ranked.get_mut(next) {
+                    let gravest = mem::take(verdicts).into_iter().min_by_key(|(rank, _)| *rank);
+                    gravest.into_iter().for_each(|(_, verdict)| report(verdict));
+                    next += 1;
+                }
+            })?;
         }
-        debug_assert!(ranked.iter().all(|verdicts| !verdicts.is_empty()), "each file has a view");
-        Ok(ranked
-            .into_iter()
-            .filter_map(|verdicts| Some(verdicts.into_iter().min_by_key(|(rank, _)| *rank)?.1)))
+        debug_assert_eq!(next, ranked.len(), "each file has a view");
+        Ok(())
     }
 }
 

@@ -86,6 +86,14 @@ pub(super) fn gather(case: &Case, answered: &[Assessment], asked: Option<Asked<'
     wider
 }
 
+/// Returns true if the evidence at hand is false, so that no answer of a log matters.
+pub(super) fn has_fault(case: &Case) -> bool {
+    let federations = BTreeSet::new();
+    let mut inquiry = Inquiry::new(case, None, &federations);
+    inquiry.note_failures();
+    inquiry.facts.fault.is_some()
+}
+
 /// Returns the file's digest if a node may learn it before anything is known of its log.
 ///
 /// The standing of keys can only permit more questions. But a later epoch can make a receipt hold that forbids this one.

@@ -9,7 +9,7 @@ use crate::{
     rules::{
         answers::Answers,
         statement::unix_millis,
-        verdict::{Asked, Way},
+        verdict::{Asked, Unconfirmed, Way},
     },
     source::lookup::Lookup,
 };
@@ -22,29 +22,32 @@ impl Verifier {
     ///
     /// The log must be at least as new as a file's pack. If its answer has gaps, or leaves out private files, the pack's bad
     /// news stands.
-    #[expect(clippy::needless_pass_by_value, reason = "the new verdict replaces it")]
     pub fn confirm(&self, verdict: Verdict, log: &Log, now: SystemTime) -> Verdict {
-        self.prefetch_for(std::slice::from_ref(&verdict), log);
-        self.confirm_in_view(&verdict, log, now)
+        self.confirm_one(&verdict.into(), log, now)
+    }
+
+    pub(super) fn confirm_one(&self, file: &Unconfirmed, log: &Log, now: SystemTime) -> Verdict {
+        self.prefetch_for(std::slice::from_ref(file), log);
+        self.confirm_in_view(file, log, now)
     }
 
     /// Asks a log's node the first questions about some files together.
-    pub(super) fn prefetch_for(&self, verdicts: &[Verdict], log: &Log) {
+    pub(super) fn prefetch_for(&self, files: &[Unconfirmed], log: &Log) {
         if let Ok(lookup) = &log.lookup
             && self.criteria.anchor.endorse(&lookup.log.note).is_ok()
         {
-            lookup.prefetch(verdicts.iter().flat_map(|it| it.first_needs(|receipt| lookup.reaches(receipt))));
+            lookup.prefetch(files.iter().flat_map(|it| it.first_needs(|receipt| lookup.reaches(receipt))));
         }
     }
 
-    pub(crate) fn confirm_at_one_node(&self, verdict: &Verdict, log: &Log, now: SystemTime) -> Verdict {
+    pub(crate) fn confirm_at_one_node(&self, file: &Unconfirmed, log: &Log, now: SystemTime) -> Verdict {
         let lookup = log.lookup.as_ref().map_err(Failure::clone);
         let mut dated_by = DatedBy::default();
         let mut superseded = None;
         let lookup = lookup.and_then(|lookup| {
             // The log may have been opened for a reader who relies on another council.
             let (endorsement, times) = self.criteria.anchor.endorse(&lookup.log.note)?;
-            Self::check_source(lookup, verdict)?;
+            Self::check_source(lookup, file)?;
             dated_by = DatedBy::of(&endorsement, times);
             superseded = self.criteria.anchor.recency(&endorsement).superseded;
             Ok(lookup)
@@ -62,12 +65,12 @@ impl Verifier {
             dated_by: &dated_by,
         };
 
-        self.criteria.judge_again(verdict, asked)
+        self.criteria.judge_again(file, asked)
     }
 
-    /// Refuses a log that can't speak about a verdict's file.
-    fn check_source(lookup: &Lookup, verdict: &Verdict) -> Result<(), Failure> {
-        let Some(pack) = verdict.pack_checkpoint() else { return Ok(()) };
+    /// Refuses a log that can't speak about a file.
+    fn check_source(lookup: &Lookup, file: &Unconfirmed) -> Result<(), Failure> {
+        let Some(pack) = file.pack_checkpoint() else { return Ok(()) };
         if pack.origin() == lookup.log.checkpoint.origin() && lookup.size() < pack.size().value() {
             return Err(Failure::Stale(format!(
                 "the log ends with {}, before the pack with {}: bring the copy up to date, or name another source",

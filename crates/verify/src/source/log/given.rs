@@ -9,7 +9,11 @@ use std::{
     time::{Duration, Instant, SystemTime},
 };
 
-use crate::{Anchor, Log, Source, Verdict, Verifier, rules::Need, source::SharedSource};
+use crate::{
+    Anchor, Log, Source, Verdict, Verifier,
+    rules::{Need, verdict::Unconfirmed},
+    source::SharedSource,
+};
 
 /// Time for which one replay serves further calls, since each reads the whole log.
 const REPLAY_LIFETIME: Duration = Duration::from_mins(1);
@@ -104,11 +108,14 @@ impl Verifier {
         if self.log.is_none() {
             return judge(self);
         }
-        let first = judge(&self.discreet())?;
+        let first = Unconfirmed::from(judge(&self.discreet())?);
         self.with_open_log(first.first_needs(|_| true), |verifier, log| {
             let has_grown = verifier.anchor().epoch() > self.anchor().epoch();
-            let verdict = if has_grown { judge(verifier)? } else { first };
-            Ok(verifier.confirm_if_asked(vec![verdict], log).remove(0))
+            let file = if has_grown { judge(verifier)?.into() } else { first };
+            Ok(match log {
+                Some(log) => verifier.confirm_one(&file, log, SystemTime::now()),
+                None => file.offline(),
+            })
         })
     }
 

@@ -1,6 +1,10 @@
 //! Verdicts from the next node, if the chosen one can't prove its answer.
 
-use std::{cmp::Ordering, ops::ControlFlow, time::SystemTime};
+use std::{
+    cmp::Ordering,
+    ops::ControlFlow,
+    time::{Duration, Instant, SystemTime},
+};
 
 use jurat_os::threads::in_parallel;
 
@@ -9,9 +13,13 @@ use crate::{
     rules::{
         answers::{Answers, Need, limits::OPEN_REQUESTS},
         keys::Keys,
+        verdict::Unconfirmed,
     },
     source::lookup::Lookup,
 };
+
+/// Time for one verdict from which it has probably waited for a request.
+const WAITING: Duration = Duration::from_millis(5);
 
 /// One node's verdict, with the reasons to ask another.
 struct Opinion {
@@ -81,8 +89,8 @@ impl Opinion {
 
 impl Verifier {
     /// Has one node after the other judge a file, until a verdict is final.
-    pub(crate) fn confirm_in_view(&self, verdict: &Verdict, log: &Log, now: SystemTime) -> Verdict {
-        let judge = |log: &Log| Opinion::of(log, now, |log| self.confirm_at_one_node(verdict, log, now));
+    pub(crate) fn confirm_in_view(&self, file: &Unconfirmed, log: &Log, now: SystemTime) -> Verdict {
+        let judge = |log: &Log| Opinion::of(log, now, |log| self.confirm_at_one_node(file, log, now));
         let Some((view, rank)) = &log.view else { return judge(log).verdict };
         let is_settled = |opinion: &Opinion| opinion.is_final() && !opinion.is_stale;
         let best = view.fail_over(|node, best| {
@@ -103,18 +111,43 @@ impl Verifier {
 
     /// Like [`confirm`](Self::confirm) for many files, about which a node is asked together. They keep their order.
     pub fn confirm_all(&self, verdicts: Vec<Verdict>, log: &Log, now: SystemTime) -> Vec<Verdict> {
-        let (Ok(lookup), view @ Some(_), 2..) = (&log.lookup, &log.view, verdicts.len()) else {
-            return verdicts.into_iter().map(|verdict| self.confirm(verdict, log, now)).collect();
-        };
-        let confirm = |many: &[Verdict]| {
-            self.prefetch_for(many, log);
-            // The questions that remain are asked side by side.
-            let snapshot = lookup.snapshot();
-            in_parallel(OPEN_REQUESTS, Vec::from_iter(many), |verdicts| {
-                let log = Log { view: view.clone(), ..Log::new(snapshot.open(), false) };
-                verdicts.into_iter().map(|verdict| self.confirm_in_view(verdict, &log, now)).collect()
-            })
-        };
-        verdicts.chunks(Need::FILES_AT_ONCE).flat_map(confirm).collect()
+        let mut confirmed = Vec::with_capacity(verdicts.len());
+        let mut files = verdicts.into_iter().map(Unconfirmed::from).peekable();
+        while files.peek().is_some() {
+            let some = files.by_ref().take(Need::FILES_AT_ONCE).collect();
+            self.confirm_each(some, log, now, &mut |verdict| confirmed.push(verdict));
+        }
+        confirmed
+    }
+
+    /// Asks a log about some files together, and reports their verdicts in order.
+    pub(crate) fn confirm_each(
+        &self,
+        files: Vec<Unconfirmed>,
+        log: &Log,
+        now: SystemTime,
+        report: &mut dyn FnMut(Verdict),
+    ) {
+        self.prefetch_for(&files, log);
+        let mut files = files.into_iter();
+        while let Some(file) = files.next() {
+            let start = Instant::now();
+            let verdict = self.confirm_in_view(&file, log, now);
+            let has_waited = start.elapsed() > WAITING;
+            report(verdict);
+
+            // Threads cost more than they save, unless there are questions left to ask side by side.
+            if has_waited
+                && files.len() > 1
+                && let (Ok(lookup), Some(_)) = (&log.lookup, &log.view)
+            {
+                let (snapshot, view) = (lookup.snapshot(), &log.view);
+                let verdicts = in_parallel(OPEN_REQUESTS, files.collect(), |files| {
+                    let log = Log { view: view.clone(), ..Log::new(snapshot.open(), false) };
+                    files.into_iter().map(|file| self.confirm_in_view(&file, &log, now)).collect()
+                });
+                return verdicts.into_iter().for_each(report);
+            }
+        }
     }
 }
