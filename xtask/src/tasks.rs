@@ -388,11 +388,12 @@ fn bench(arguments: &[String]) -> Result<Vec<Step>, String> {
         ["--commit"] => {
             // The quick forms of `log` and `trust` leave out the growth of a tree, and the registry's queries.
             let quick = measure(&words(
-                "--quick age attest bulletin clients commands consensus etcd folders gossip photos publish replicated replication",
+                "--quick age attest bulletin clients consensus etcd gossip photos publish replicated replication",
             ))?;
             [quick, measure(&words("log trust"))?].concat()
         }
-        ["--commit", name @ ("interfaces" | "scale")] => measure(&words(name))?,
+        ["--commit", "interfaces"] => measure(&words("commands folders interfaces"))?,
+        ["--commit", "scale"] => measure(&words("scale"))?,
         ref others if others.contains(&"--commit") => {
             return Err("a record has `interfaces`, `scale` or all others, of the ordinary build".into());
         }

@@ -27,6 +27,9 @@ pub type Fallible<T> = Result<T, Box<dyn Error>>;
 const STRANGERS: usize = 1000;
 /// Number of entries for each stranger's statement, so that each is in a bundle of its own.
 const SPACING: usize = 260;
+const EQUAL_FILES: usize = 800;
+/// Number of turns of two commands whose CPU times are compared.
+const TURNS: usize = 3;
 const LARGE_FILES: usize = 8;
 const LARGE_FILE_MB: usize = 250;
 /// Time without traffic after which the meter takes a command to be waiting.
@@ -120,22 +123,22 @@ fn times(report: &mut Report) -> Fallible<()> {
     desk.prepare("attest -r small")?;
     let checks = 10_000.0 * limits::cores() as f64 / limits::signature_checks_per_second();
     report.figure("CPU time, one signature check for each file", checks, "s");
-    for (what, line) in [
-        ("verify -r", "verify -r small --offline"),
-        ("verify -r --online", "verify -r small --online --strict"),
-        ("pack", "pack small -o BUILD.zip"),
-    ] {
-        desk.compare(report, &format!("CPU time, {what}"), "s", |build, program| {
-            Ok(desk.run(program, &line.replace("BUILD", build))?.cpu)
-        })?;
-    }
+    desk.compare(report, "CPU time, verify -r", "s", |_, program| {
+        Ok(desk.run(program, &offline(program, "-r small")?)?.cpu)
+    })?;
+    desk.compare(report, "CPU time, pack", "s", |build, program| {
+        Ok(desk.run(program, &format!("pack small -o {build}.zip"))?.cpu)
+    })?;
+    desk.compare(report, "verify -r, asking to offline", "", |_, program| {
+        desk.median_ratio(program, ["verify -r small --online --strict", &offline(program, "-r small")?])
+    })?;
 
-    for files in [100, 200] {
-        let name = format!("equal-{files}");
-        desk.folder(&name, files, Some(&name))?;
-        desk.prepare(&format!("attest -r {name}"))?;
-        desk.compare(report, &format!("CPU time, {files} equal files"), "s", |_, program| {
-            Ok(desk.run(program, &format!("verify -r {name} --online --strict"))?.cpu)
+    desk.folder("equal", EQUAL_FILES, Some("equal"))?;
+    desk.folder("different", EQUAL_FILES, None)?;
+    desk.prepare("attest -r equal different")?;
+    for (what, line) in [("verify -r", "verify -r FOLDER --online --strict"), ("pack", "pack FOLDER")] {
+        desk.compare(report, &format!("{what}, equal to different files"), "", |_, program| {
+            desk.median_ratio(program, ["equal", "different"].map(|folder| line.replace("FOLDER", folder)))
         })?;
     }
 
@@ -149,17 +152,24 @@ fn times(report: &mut Report) -> Fallible<()> {
     }
     desk.prepare("attest -r large")?;
     desk.compare(report, "wall time, large files", "s", |_, program| {
-        Ok(desk.run(program, "verify -r large --offline")?.wall)
+        Ok(desk.run(program, &offline(program, "-r large")?)?.wall)
     })?;
     desk.compare(report, "hashing 2 GB, to OpenSSL", "", |_, program| {
         let openssl = desk.run(Path::new("openssl"), &format!("dgst -sha256 {}", names.join(" ")))?;
         // One file at a time keeps both on one core.
         let mut cpu = 0.0;
         for name in &names {
-            cpu += desk.run(program, &format!("verify {name} --offline"))?.cpu;
+            cpu += desk.run(program, &offline(program, name)?)?.cpu;
         }
         Ok(cpu / openssl.cpu)
     })
+}
+
+/// Returns the command that verifies without a log. The last release has no flag for that, and asks only with `--online`.
+fn offline(program: &Path, arguments: &str) -> Fallible<String> {
+    let help = Command::new(program).args(["verify", "--help"]).output()?.stdout;
+    let flag = if String::from_utf8(help)?.contains("--offline") { " --offline" } else { "" };
+    Ok(format!("verify {arguments}{flag}"))
 }
 
 impl Desk {
@@ -207,6 +217,21 @@ impl Desk {
         let other = report.figure(format!("{what}: the other build"), other?, unit);
         report.ratio(what, this?, unit, "the other build", other);
         Ok(())
+    }
+
+    /// Returns the median CPU time of one command, as a multiple of another's.
+    fn median_ratio(&self, program: &Path, lines: [impl AsRef<str>; 2]) -> Fallible<f64> {
+        let mut ratios = Vec::new();
+        for _ in 0..TURNS {
+            let [one, other] = lines.each_ref().map(|line| {
+                // A pack is never overwritten.
+                let _ = fs::remove_file(self.council.path().join("evidence.zip"));
+                self.run(program, line.as_ref())
+            });
+            ratios.push(one?.cpu / other?.cpu);
+        }
+        ratios.sort_by(f64::total_cmp);
+        Ok(ratios[TURNS / 2])
     }
 
     /// Creates a folder whose files have one content, or else their paths.

@@ -49,13 +49,7 @@ pub fn run(report: &mut Report) -> Result<(), String> {
         if !report.is_quick()
             && let Ok(other) = other_binary()
         {
-            report.ratio(
-                format!("{what}, beside the other build"),
-                rate,
-                "/s",
-                "that build",
-                rate_of(&other)?,
-            );
+            report.figure(format!("{what}: the other build"), rate_of(&other)?, "/s");
         }
     }
     Ok(())

@@ -148,7 +148,7 @@ fn a_folder_is_attested_again_quietly_and_withdrawn_in_one_request() {
     fs::write(scene.dir.path().join("desk.pub"), vkey).unwrap();
     scene.run("desk", "federation add-attestors desk.pub --key lab --key desk.key").success();
     let again = scene.run("desk", "attest -r asked");
-    assert!(again.success().stderr.contains("enrol"), "{again:?}");
+    assert!(again.success().stderr.contains("before its key joined"), "{again:?}");
 }
 
 #[test]
