@@ -2,15 +2,9 @@
 //!
 //! The current directory has `council.json` and `desk.key`.
 
-use std::{
-    env,
-    error::Error,
-    fs,
-    path::{Path, PathBuf},
-    time::SystemTime,
-};
+use std::{env, error::Error, fs, path::Path, time::SystemTime};
 
-use jurat_attest::{Attester, Batch, Claim, Council, Files, Photo, Signer, Trust};
+use jurat_attest::{Attester, Batch, Claim, Council, Files, Photo, Signer, Trust, Yank};
 use jurat_verify::{Anchor, Digest, Location, Packer, PhotoSearch, Query, Verdict, Verifier, Vkey, Watch};
 
 type Fallible<T = ()> = Result<T, Box<dyn Error>>;
@@ -59,9 +53,11 @@ impl Service {
                 query.at_node(self.node.clone(), drop)?;
             }
             "withdraw" => {
-                for file in files_at(path)? {
-                    self.attester.withdraw(file, "staged")?;
-                }
+                let mut results = Vec::new();
+                self.attester.withdraw_many(&Yank::of(&[path.into()])?.paths, "staged", |_, submitted| {
+                    results.push(submitted.and_then(|it| it.finish(|_, _| {})));
+                });
+                results.into_iter().try_for_each(|result| result)?;
             }
             "pack" => {
                 let draft =
@@ -105,13 +101,4 @@ fn require_trust(verdicts: &[Verdict]) -> Fallible {
         verdict.trusted()?;
     }
     Ok(())
-}
-
-/// Returns the file itself, or those in a folder without their receipts.
-fn files_at(path: &Path) -> Fallible<Vec<PathBuf>> {
-    if !path.is_dir() {
-        return Ok(vec![path.into()]);
-    }
-    let paths = fs::read_dir(path)?.map(|entry| Ok(entry?.path())).collect::<Fallible<Vec<_>>>()?;
-    Ok(paths.into_iter().filter(|path| path.extension().is_none_or(|it| it != "jurat")).collect())
 }
