@@ -8,6 +8,7 @@ mod meter;
 mod pins;
 mod refusals;
 mod rules;
+mod withdrawals;
 
 use std::{fs, process::Command, thread};
 

@@ -34,7 +34,7 @@ use crate::{
     Council, Event, Failure, Signer,
     council::{
         CheckedLog,
-        lines::{LINES_AT_ONCE, LineProblem, Lines, lines_of, post},
+        lines::{BYTES_AT_ONCE, LINES_AT_ONCE, LineProblem, Lines, lines_of, post},
     },
     event::Reporter,
     naming,
@@ -42,8 +42,6 @@ use crate::{
     standing::{Repetition, Repetitions, retractions::RetractionFilter},
 };
 
-/// Maximum size of the attestations sent in one request, in bytes.
-const BYTES_AT_ONCE: usize = 4 << 20;
 /// Maximum number of open requests. With one, the members would take turns instead of working together.
 const OPEN_REQUESTS: usize = 4;
 /// Time for which each request of an import waits for room at an overloaded node. Imports compete for that room, so one

@@ -11,6 +11,8 @@ use crate::Failure;
 
 /// Maximum number of attestations sent in one request. The open requests of a batch together fill a node's window.
 pub(crate) const LINES_AT_ONCE: usize = 512;
+/// Maximum size of the attestations sent in one request, in bytes.
+pub(crate) const BYTES_AT_ONCE: usize = 4 << 20;
 /// The pause that an overloaded node asks for.
 const OVERLOAD_PAUSE: Duration = Duration::from_secs(1);
 
@@ -38,7 +40,8 @@ impl Council {
             [only] => vec![self.submit(only, log)],
             _ => self.submit_together(some, log).unwrap_or_else(|failure| vec![Err(failure); some.len()]),
         };
-        all.chunks(LINES_AT_ONCE).flat_map(submit).collect()
+        let longest = all.iter().map(|attestation| attestation.to_envelope().len()).max().unwrap_or(0);
+        all.chunks((BYTES_AT_ONCE / (longest + 1)).clamp(1, LINES_AT_ONCE)).flat_map(submit).collect()
     }
 
     fn submit_together(

@@ -47,7 +47,9 @@ impl Repetitions {
         standing.sort_by_key(|repetition| repetition.index);
         let Some(earliest) = standing.first() else { return };
         if Reader::of(council).read(|log| Ok(log.precedes_enrolment(earliest)), |_| true) != Ok(false) {
-            standing.into_iter().for_each(|repetition| self.add(repetition));
+            for repetition in standing {
+                self.add(repetition);
+            }
         }
     }
 

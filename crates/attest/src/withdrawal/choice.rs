@@ -8,10 +8,7 @@ use std::{
 use jurat_api::PhotoStatement;
 use jurat_log::withdrawal_subject;
 use jurat_text::{Command, names};
-use jurat_verify::{
-    rules::{StatementKind, checkpoint},
-    source::check_withdrawable,
-};
+use jurat_verify::{rules::StatementKind, source::check_withdrawable};
 
 use super::held::{AttestedFile, HeldReceipt};
 use crate::{
@@ -417,8 +414,7 @@ impl Chooser<'_> {
     }
 
     pub(super) fn is_of_this_log(&self, held: &HeldReceipt) -> bool {
-        checkpoint(held.receipt.checkpoint())
-            .is_some_and(|checkpoint| checkpoint.origin() == self.log.origin())
+        held.is_of(self.log.origin())
     }
 
     pub(super) fn nothing_about(&self, what: &str, warnings: &[Warning]) -> Failure {

@@ -1,14 +1,16 @@
 //! The evidence at hand about something that is to be withdrawn.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeSet, HashMap},
     io::ErrorKind,
     path::{Path, PathBuf},
     rc::Rc,
 };
 
 use jurat_api::PhotoStatement;
-use jurat_log::{Attestation, MAX_RECEIPT_BYTES, Receipt, Subject, validate_attestation, withdrawal_subject};
+use jurat_log::{
+    Attestation, MAX_RECEIPT_BYTES, Origin, Receipt, Subject, validate_attestation, withdrawal_subject,
+};
 use jurat_os::files;
 use jurat_text::names;
 use jurat_verify::{
@@ -17,7 +19,7 @@ use jurat_verify::{
         sidecar::{RECEIPT_SUFFIX, Sidecar},
     },
     rules::{
-        NameCheck, Need, StatementKind, is_receipt,
+        NameCheck, Need, StatementKind, checkpoint, is_receipt,
         manifest::{self, Content, Item, LoadedManifest},
         restore_signed,
     },
@@ -39,10 +41,11 @@ pub(super) enum Named {
 
 /// The evidence around some paths. Each directory is listed once for all of them.
 pub(super) struct Surroundings<'a> {
-    paths: &'a [&'a Path],
+    /// The paths that are no links, by their directories.
+    neighbours: HashMap<&'a Path, Vec<&'a Path>>,
     evidence: Evidence,
-    /// The private files among them, once a path has meant a file.
-    private: Option<Rc<PrivateFiles>>,
+    /// The private files among those, for the directories that were needed so far.
+    private: HashMap<PathBuf, Rc<PrivateFiles>>,
 }
 
 /// A file or folder, which may have changed or be gone, with the evidence around it.
@@ -70,8 +73,21 @@ pub(super) struct HeldReceipt {
 }
 
 impl<'a> Surroundings<'a> {
-    pub(super) fn of(paths: &'a [&'a Path]) -> Self {
-        Self { paths, evidence: Evidence::default(), private: None }
+    pub(super) fn of(paths: &[&'a Path]) -> Self {
+        let mut neighbours: HashMap<_, Vec<_>> = HashMap::new();
+        for path in paths.iter().filter(|path| !path.is_symlink()) {
+            neighbours.entry(parent(path)).or_default().push(*path);
+        }
+        Self { neighbours, evidence: Evidence::default(), private: HashMap::new() }
+    }
+
+    /// Returns what is private around one path. A manifest near another must not keep its statements from being searched for.
+    fn private_around(&mut self, path: &Path) -> Rc<PrivateFiles> {
+        let mut read = |paths: &[&Path]| Rc::new(PrivateFiles::of_named(&mut self.evidence, paths));
+        match self.neighbours.get(parent(path)).filter(|_| !path.is_symlink()) {
+            Some(paths) => self.private.entry(parent(path).into()).or_insert_with(|| read(paths)).clone(),
+            None => read(&[path]),
+        }
     }
 }
 
@@ -84,7 +100,7 @@ impl Named {
             return HeldReceipt::read(path).map(|held| Self::Receipt(held.into()));
         }
 
-        let Surroundings { paths, evidence, private } = around;
+        let evidence = &mut around.evidence;
         let receipts = evidence.receipts_of(path);
         if receipts.is_empty() && path.is_dir() {
             let advice = match evidence.enclosing(path).first() {
@@ -104,15 +120,16 @@ impl Named {
                 Err(_) => {}
             }
         }
-        let private = private.get_or_insert_with(|| PrivateFiles::of_named(evidence, paths).into()).clone();
-        AttestedFile::read(path, receipts, evidence, private).map(|file| Self::File(file.into()))
+        let private = around.private_around(path);
+        AttestedFile::read(path, receipts, &mut around.evidence, private).map(|file| Self::File(file.into()))
     }
 
     /// Returns the first look-ups. They name only what the user has typed, or what the receipts at hand have published.
     pub(super) fn needs(&self) -> Vec<Need> {
         match self {
             Self::Digest(digest) => vec![Need::Proof(*digest)],
-            Self::Receipt(held) => held.needs(&public_files_in(&held.attestation)),
+            // It may be of another log, which this one must not learn about.
+            Self::Receipt(_) => Vec::new(),
             Self::File(file) => {
                 let Some(digest) = file.digest else { return Vec::new() };
                 file.held()
@@ -121,6 +138,17 @@ impl Named {
                     .collect()
             }
         }
+    }
+
+    /// Returns the look-ups about what the receipts at hand have published in the log with this origin.
+    pub(super) fn needs_in(&self, origin: &Origin) -> Vec<Need> {
+        let all = match self {
+            Self::Digest(_) => return self.needs(),
+            Self::Receipt(held) => vec![&**held],
+            Self::File(file) => file.held().collect(),
+        };
+        let own = all.into_iter().filter(|held| held.is_of(origin));
+        own.flat_map(|held| held.needs(&public_files_in(&held.attestation))).collect()
     }
 }
 
@@ -183,6 +211,10 @@ impl HeldReceipt {
         ]);
         needs.extend(PhotoStatement::parse(self.attestation.payload()).map(|_| Need::Photos(key)));
         needs
+    }
+
+    pub(super) fn is_of(&self, origin: &Origin) -> bool {
+        checkpoint(self.receipt.checkpoint()).is_some_and(|checkpoint| checkpoint.origin() == origin)
     }
 
     fn publishes(&self, digest: &Digest) -> bool {

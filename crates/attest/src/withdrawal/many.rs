@@ -5,6 +5,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use jurat_verify::files::sidecar::Sidecar;
+
 use super::{
     Submitted, Withdrawal,
     held::{Named, Surroundings},
@@ -41,8 +43,8 @@ impl Attester {
     fn take_back_all<'a>(&'a self, paths: &[PathBuf], reason: &str, scope: Scope, report: Report<'a, '_>) {
         let paths: Vec<_> = paths.iter().map(PathBuf::as_path).collect();
         let mut around = Surroundings::of(&paths);
-        // Folders are withdrawn before their files are looked up, since their manifests list those.
-        let kinds = paths.chunk_by(|one, next| one.is_dir() == next.is_dir());
+        // A manifest is withdrawn before the files that it lists are looked up.
+        let kinds = paths.chunk_by(|one, next| may_list_others(one) == may_list_others(next));
         for some in kinds.flat_map(|kind| kind.chunks(LINES_AT_ONCE)) {
             let mut wave = Vec::new();
             for path in some {
@@ -51,7 +53,13 @@ impl Attester {
                     Err(failure) => report(path, Err(failure)),
                 }
             }
-            for (path, named) in self.take_back_together(&wave, reason, scope, report) {
+            // A photo's other sizes and equal files take further passes, as long as each does a fair share of the work.
+            let mut open = usize::MAX;
+            while wave.len() > 1 && wave.len() < open - open / 8 {
+                open = wave.len();
+                wave = self.take_back_together(wave, reason, scope, report);
+            }
+            for (path, named) in &wave {
                 let preparer = Preparer::open(self, reason, &named.needs());
                 report(
                     path,
@@ -62,32 +70,31 @@ impl Attester {
     }
 
     /// Sends those withdrawals together that no other can change, and returns the paths of the rest.
-    fn take_back_together<'a, 'w>(
+    fn take_back_together<'a, 'p>(
         &'a self,
-        wave: &'w [(&'w Path, Named)],
+        wave: Vec<(&'p Path, Named)>,
         reason: &str,
         scope: Scope,
         report: Report<'a, '_>,
-    ) -> Vec<&'w (&'w Path, Named)> {
-        if wave.len() < 2 {
-            return Vec::from_iter(wave);
-        }
+    ) -> Vec<(&'p Path, Named)> {
         let needs: Vec<_> = wave.iter().flat_map(|(_, named)| named.needs()).collect();
         let preparer = match Preparer::open(self, reason, &needs) {
             Ok(preparer) => preparer,
             Err(failure) => {
-                wave.iter().for_each(|(path, _)| report(path, Err(failure.clone())));
+                for (path, _) in wave {
+                    report(path, Err(failure.clone()));
+                }
                 return Vec::new();
             }
         };
-        preparer.prefetch(&needs);
+        preparer.prefetch(&wave);
 
         let mut together = Vec::new();
         let mut later = Vec::new();
         let mut taken = HashSet::new();
-        for item @ (path, named) in wave {
-            let Ok(withdrawal) = preparer.prepare_named(path, named, scope) else {
-                later.push(item);
+        for (path, named) in wave {
+            let Ok(withdrawal) = preparer.prepare_named(path, &named, scope) else {
+                later.push((path, named));
                 continue;
             };
             let is_apart = withdrawal.concerns().all(|subject| !taken.contains(&subject));
@@ -95,7 +102,7 @@ impl Attester {
             if is_apart && withdrawal.warnings.iter().all(outlasts_other_withdrawals) {
                 together.push((path, withdrawal));
             } else {
-                later.push(item);
+                later.push((path, named));
             }
         }
 
@@ -115,6 +122,11 @@ impl Withdrawal<'_> {
     fn concerns(&self) -> impl Iterator<Item = Digest> {
         self.files.iter().copied().chain(self.targets.iter().map(|target| target.subject))
     }
+}
+
+/// Returns true for a folder, and for the receipt of a manifest.
+fn may_list_others(path: &Path) -> bool {
+    path.is_dir() || Sidecar::of(path).and_then(|receipt| Sidecar::of(&receipt.owner(path))).is_some()
 }
 
 /// Returns false if a warning may be about a statement that another path takes back, or about a gap that may close.

@@ -53,10 +53,10 @@ impl<'a> Preparer<'a> {
         Ok(Self { attester, own, predicate: json!({ "reason": reason }).to_string(), log, reader })
     }
 
-    /// Fetches the answers to many needs together. Each withdrawal reports its own failure to get them.
-    pub(super) fn prefetch(&self, needs: &[Need]) {
+    /// Asks about many paths together. Each withdrawal reports its own failure to get the answers.
+    pub(super) fn prefetch(&self, all: &[(&Path, Named)]) {
         let prefetch = |log: &NodeLog| {
-            log.lookup.prefetch(needs.iter().copied());
+            log.lookup.prefetch(all.iter().flat_map(|(_, named)| named.needs_in(log.origin())));
             Ok(())
         };
         let _ = self.reader.read(prefetch, |()| true);

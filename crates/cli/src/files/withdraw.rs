@@ -199,7 +199,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
         check_place(out, latest)?;
     }
 
-    warn_ahead(&withdrawal, output);
+    warn_ahead(&withdrawal, "", output);
     if !is_offer_taken && !withdrawal.targets.is_empty() {
         if readers_view::is_wanted(output) || can_ask() {
             warn_of_old_captions(&withdrawal, output);
@@ -250,7 +250,7 @@ fn withdraw_all(
     let each = |path: &Path, submitted: Result<Submitted<'_>, Failure>| {
         let label = names::shown(path) + ": ";
         let result = submitted.and_then(|submitted| {
-            warn_ahead(submitted.withdrawal(), output);
+            warn_ahead(submitted.withdrawal(), &label, output);
             concerned.add(path, submitted.withdrawal());
             report(submitted, (path, &label), request, output)
         });
@@ -285,7 +285,7 @@ const fn is_left_to_do(warning: &Warning) -> bool {
     )
 }
 
-fn warn_ahead(withdrawal: &Withdrawal<'_>, output: Output) {
+fn warn_ahead(withdrawal: &Withdrawal<'_>, label: &str, output: Output) {
     let mut warnings: Vec<_> = withdrawal.warnings.iter().filter(|it| !is_left_to_do(it)).collect();
     if readers_view::is_wanted(output) {
         // Each caption of a photo would repeat this.
@@ -293,7 +293,7 @@ fn warn_ahead(withdrawal: &Withdrawal<'_>, output: Output) {
             matches!((one, other), (Warning::SeveralFiles(_), Warning::SeveralFiles(_)))
         });
     }
-    output.complain_of(warnings.iter().map(ToString::to_string));
+    output.complain_of(warnings.iter().map(|warning| format!("{label}{warning}")));
 }
 
 /// Prints what was logged, each line after the `label`, and the work that is left.

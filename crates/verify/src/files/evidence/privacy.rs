@@ -156,6 +156,9 @@ fn manifests_by_name(evidence: &mut Evidence, file: &Path) -> Vec<PathBuf> {
 /// Returns false only if a manifest is known to have no salt. Only its author may read a private one.
 fn may_be_private(evidence: &mut Evidence, path: &Path) -> bool {
     let Ok(head) = files::read_start(path, HEAD_BYTES, "manifest") else { return true };
-    String::from_utf8_lossy(&head).replace('\0', "").contains("\"salt\"")
+    // A manifest that was cut short may have lost its salt.
+    let may_have_salt =
+        head.len() < HEAD_BYTES || String::from_utf8_lossy(&head).replace('\0', "").contains("\"salt\"");
+    may_have_salt
         && !evidence.manifest(path).is_ok_and(|loaded| loaded.parsed.is_ok() && !loaded.is_private())
 }

@@ -324,8 +324,10 @@ impl<'a> SharedMatcher<'a> {
                 }
                 // A verdict is large, so it is passed on as early as the order allows.
                 while let Some((0, verdicts)) = ranked.get_mut(next) {
-                    let gravest = mem::take(verdicts).into_iter().min_by_key(|(rank, _)| *rank);
-                    gravest.into_iter().for_each(|(_, verdict)| report(verdict));
+                    if let Some((_, gravest)) = mem::take(verdicts).into_iter().min_by_key(|(rank, _)| *rank)
+                    {
+                        report(gravest);
+                    }
                     next += 1;
                 }
             })?;
