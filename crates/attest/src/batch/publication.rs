@@ -16,7 +16,7 @@ use super::{
     Files,
     selection::{Selected, Selection},
 };
-use crate::{Failure, Warning, event::Reporter};
+use crate::{Claim, Failure, Warning, event::Reporter};
 
 /// Decides which files may become public. By default all may, which suits the digests of manifests, and a claim that
 /// publishes private files.
@@ -28,14 +28,17 @@ pub(crate) struct Guard {
 }
 
 impl Guard {
-    pub(super) fn new(request: &Files, selection: &Selection, renditions: &[PathBuf]) -> Self {
+    pub(super) fn new(request: &Files, selection: &Selection, claim: &Claim) -> Self {
+        let renditions = claim.photo.as_ref().map_or(&[][..], |photo| &photo.renditions);
         let files = selection.files.iter().map(|selected| &selected.file).chain(renditions);
         let files: Vec<_> = files.map(PathBuf::as_path).collect();
         let linked = request.paths.iter().chain(renditions).filter_map(|path| files::directory_behind(path));
         let mut dirs: BTreeSet<_> = linked.chain(selection.walked.clone()).collect();
         dirs.extend(request.checksums.iter().flat_map(|list| homes_of_listed(list, &selection.files)));
+        // A new manifest is compared with the last one, so damage to that one is reported as such.
+        let around = if claim.has_manifest() { PrivateFiles::salted_around } else { PrivateFiles::around };
         Self {
-            private: PrivateFiles::around(&mut Evidence::new(request.out.as_deref()), &files, &dirs),
+            private: around(&mut Evidence::new(request.out.as_deref()), &files, &dirs),
             met: Mutex::default(),
         }
     }

@@ -103,7 +103,7 @@ impl<'a> Rounds<'a> {
         let mut guard = if claim.is_private() || claim.is_public {
             Guard::default()
         } else {
-            Guard::new(request, &selection, renditions)
+            Guard::new(request, &selection, claim)
         };
         let inquiry = Inquiry::new(vkey, trust);
         let mut finder = Finder::new(request.out.as_deref(), &inquiry);

@@ -31,10 +31,27 @@ pub struct PrivateFiles {
 
 impl PrivateFiles {
     /// Reads the private manifests in the store, in `dirs`, beside the files, and in every folder above these.
+    ///
+    /// A damaged manifest counts as private, since it may have lost its salt.
     pub fn around(evidence: &mut Evidence, files: &[&Path], dirs: &BTreeSet<PathBuf>) -> Self {
+        Self::counting(evidence, files, dirs, |_| true)
+    }
+
+    /// Like [`around`](Self::around), for a caller who refuses damaged manifests. One counts only if it still has its salt.
+    pub fn salted_around(evidence: &mut Evidence, files: &[&Path], dirs: &BTreeSet<PathBuf>) -> Self {
+        Self::counting(evidence, files, dirs, |path| head_of(path).is_none_or(|head| has_salt(&head)))
+    }
+
+    fn counting(
+        evidence: &mut Evidence,
+        files: &[&Path],
+        dirs: &BTreeSet<PathBuf>,
+        counts: fn(&Path) -> bool,
+    ) -> Self {
         let near: BTreeSet<_> =
             files.iter().map(|file| parent(file)).chain(dirs.iter().map(PathBuf::as_path)).collect();
-        let manifests = private_manifests(evidence, &near);
+        let mut manifests = private_manifests(evidence, &near);
+        manifests.retain(|path| counts(path));
 
         let mut private = Self::default();
         for loaded in manifests.iter().filter_map(|path| evidence.manifest(path).ok()) {
@@ -155,10 +172,15 @@ fn manifests_by_name(evidence: &mut Evidence, file: &Path) -> Vec<PathBuf> {
 
 /// Returns false only if a manifest is known to have no salt. Only its author may read a private one.
 fn may_be_private(evidence: &mut Evidence, path: &Path) -> bool {
-    let Ok(head) = files::read_start(path, HEAD_BYTES, "manifest") else { return true };
-    // A manifest that was cut short may have lost its salt.
-    let may_have_salt =
-        head.len() < HEAD_BYTES || String::from_utf8_lossy(&head).replace('\0', "").contains("\"salt\"");
-    may_have_salt
+    let Some(head) = head_of(path) else { return true };
+    (head.len() < HEAD_BYTES || has_salt(&head))
         && !evidence.manifest(path).is_ok_and(|loaded| loaded.parsed.is_ok() && !loaded.is_private())
+}
+
+fn head_of(manifest: &Path) -> Option<Vec<u8>> {
+    files::read_start(manifest, HEAD_BYTES, "manifest").ok()
+}
+
+fn has_salt(head: &[u8]) -> bool {
+    String::from_utf8_lossy(head).replace('\0', "").contains("\"salt\"")
 }
