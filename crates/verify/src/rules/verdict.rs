@@ -9,6 +9,7 @@ pub(crate) mod tally;
 use std::{
     fmt,
     path::{Path, PathBuf},
+    sync::Arc,
     time::SystemTime,
 };
 
@@ -69,7 +70,7 @@ struct Case {
     criteria: Criteria,
     file: PathBuf,
     digest: Option<Digest>,
-    assessments: Vec<Assessment>,
+    assessments: Arc<[Assessment]>,
     /// The checkpoint of the pack that has the file.
     pack: Option<Checkpoint>,
     /// The digests of the pack's manifests that list the file, and whose entries are erased or withheld.
@@ -152,7 +153,7 @@ impl Criteria {
             criteria: self.clone(),
             file: file.into(),
             digest,
-            assessments,
+            assessments: assessments.into(),
             pack: None,
             unread_manifests: Vec::new(),
         };
@@ -175,7 +176,7 @@ impl Criteria {
             criteria: self.clone(),
             file: file.into(),
             digest,
-            assessments,
+            assessments: assessments.into(),
             pack: checkpoint,
             unread_manifests,
         };
@@ -290,14 +291,15 @@ impl Case {
             return;
         }
         let were_named = self.assessments.iter().any(|given| given.report.receipt.is_some());
-        self.assessments = states.assess(&self.file, &self.criteria, Some(keys));
+        let mut assessments = states.assess(&self.file, &self.criteria, Some(keys));
 
-        let are_several = self.assessments.iter().filter(|given| !given.is_spare).count() > 1;
+        let are_several = assessments.iter().filter(|given| !given.is_spare).count() > 1;
         if were_named || are_several {
-            for given in &mut self.assessments {
+            for given in &mut assessments {
                 given.report.receipt = Some(given.source.clone());
             }
         }
+        self.assessments = assessments.into();
     }
 }
 
