@@ -368,7 +368,11 @@ impl Unsigned<'_> {
         let mut prepared = if let Some(photo) = described {
             photos.sign(signer, claim, photo, &place, reporter)?
         } else {
-            let attestation = claim.sign_for(&place, signer, &selected.file, &digest)?;
+            // A receipt's signature is not verified here, so only a log may get it.
+            let attestation = match self.purpose {
+                Purpose::Receipts => claim.sign_for(&place, signer, &selected.file, &digest)?,
+                Purpose::Envelopes => claim.sign(signer, &selected.file, &digest)?,
+            };
             Prepared::new(selected.file, place, attestation)
         };
 
