@@ -14,7 +14,6 @@ mod records;
 mod redactions;
 pub mod registry_json;
 #[cfg(feature = "schema")]
-#[doc(hidden)]
 pub mod schema;
 mod sources;
 pub mod stamp_json;

@@ -60,7 +60,7 @@ pub(crate) struct Place {
     statements: Vec<(u64, Attestation)>,
     /// The contents for which those vouch.
     vouched: Vec<Digest>,
-    /// The places among those of the ones whose receipts lead to their roots.
+    /// The positions in `statements` whose receipts have a valid inclusion proof.
     intact: Vec<usize>,
 }
 

@@ -11,7 +11,6 @@ mod registry;
 #[cfg(test)]
 mod required_flags;
 #[cfg(feature = "schema")]
-#[doc(hidden)]
 pub mod schema;
 mod shared;
 

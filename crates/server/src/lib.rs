@@ -16,7 +16,6 @@ mod mirror_server;
 mod outside_witnesses;
 mod problems;
 #[cfg(feature = "schema")]
-#[doc(hidden)]
 pub mod schema;
 mod search;
 mod sockets;

@@ -1,4 +1,4 @@
-//! What a node learns from withdrawals, and the requests that many of them take.
+//! The privacy of withdrawals, and the number of requests for withdrawing many files.
 
 use std::fs;
 

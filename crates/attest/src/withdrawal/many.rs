@@ -27,7 +27,7 @@ impl Attester {
         reason: &str,
         mut report: impl FnMut(&Path, Result<Submitted<'a>, Failure>),
     ) {
-        self.take_back_all(paths, reason, Scope::Own, &mut report);
+        self.withdraw_in_waves(paths, reason, Scope::Own, &mut report);
     }
 
     /// Like [`withdraw_many`](Self::withdraw_many), but [retracts](Self::retract) each path.
@@ -37,10 +37,16 @@ impl Attester {
         reason: &str,
         mut report: impl FnMut(&Path, Result<Submitted<'a>, Failure>),
     ) {
-        self.take_back_all(paths, reason, Scope::Federation, &mut report);
+        self.withdraw_in_waves(paths, reason, Scope::Federation, &mut report);
     }
 
-    fn take_back_all<'a>(&'a self, paths: &[PathBuf], reason: &str, scope: Scope, report: Report<'a, '_>) {
+    fn withdraw_in_waves<'a>(
+        &'a self,
+        paths: &[PathBuf],
+        reason: &str,
+        scope: Scope,
+        report: Report<'a, '_>,
+    ) {
         let paths: Vec<_> = paths.iter().map(PathBuf::as_path).collect();
         let mut around = Surroundings::of(&paths);
         // A manifest is withdrawn before the files that it lists are looked up.
@@ -57,7 +63,7 @@ impl Attester {
             let mut open = usize::MAX;
             while wave.len() > 1 && wave.len() < open - open / 8 {
                 open = wave.len();
-                wave = self.take_back_together(wave, reason, scope, report);
+                wave = self.withdraw_together(wave, reason, scope, report);
             }
             for (path, named) in &wave {
                 let preparer = Preparer::open(self, reason, &named.needs());
@@ -70,7 +76,7 @@ impl Attester {
     }
 
     /// Sends those withdrawals together that no other can change, and returns the paths of the rest.
-    fn take_back_together<'a, 'p>(
+    fn withdraw_together<'a, 'p>(
         &'a self,
         wave: Vec<(&'p Path, Named)>,
         reason: &str,
@@ -129,7 +135,7 @@ fn may_list_others(path: &Path) -> bool {
     path.is_dir() || Sidecar::of(path).and_then(|receipt| Sidecar::of(&receipt.owner(path))).is_some()
 }
 
-/// Returns false if a warning may be about a statement that another path takes back, or about a gap that may close.
+/// Returns false if a warning may be about a statement that another path withdraws, or about a gap that may close.
 const fn outlasts_other_withdrawals(warning: &Warning) -> bool {
     matches!(
         warning,
