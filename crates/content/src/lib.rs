@@ -10,5 +10,6 @@ pub use pages::{PageSettings, PinnedAttestor, PinnedFederation, PinnedKey, polic
 pub use photos::{
     PhotoLists, row_of,
     tags::{EntryFilter, EntryTags},
+    withdrawn::Withdrawn,
 };
 pub use stored_batch::{StoredBatch, stored_batches};

@@ -5,6 +5,7 @@
 
 mod run;
 pub(crate) mod tags;
+pub(crate) mod withdrawn;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -24,7 +25,7 @@ use tokio::{sync::watch, task::spawn_blocking, time::timeout};
 use tracing::warn;
 
 pub use self::run::row_of;
-use self::{run::Run, tags::EntryTags};
+use self::{run::Run, tags::EntryTags, withdrawn::Withdrawn};
 
 /// Interval at which the task looks for new entries.
 const LOOK: Duration = Duration::from_millis(500);
@@ -153,6 +154,18 @@ impl PhotoLists {
     /// Returns true if a key is or was an attestor of the federation.
     pub fn attests_for(&self, key: KeyBytes, federation: &FederationId) -> bool {
         self.read().attestors.get(&key).is_some_and(|attestor| attestor.federation == *federation)
+    }
+
+    /// Returns the keys that are or were attestors of a federation.
+    pub fn attestors_of(&self, federation: &FederationId) -> Vec<KeyBytes> {
+        let lists = self.read();
+        let own = lists.attestors.iter().filter(|(_, attestor)| attestor.federation == *federation);
+        own.map(|(key, _)| *key).collect()
+    }
+
+    /// Returns the statements that the withdrawals so far name.
+    pub fn withdrawn(&self) -> Withdrawn {
+        Withdrawn(self.read().runs.values().flat_map(Run::withdrawn).copied().collect())
     }
 
     /// Number of rows, including those that are withheld.

@@ -1,4 +1,4 @@
-//! The photos in one run of 65 536 entries, and the file that keeps them between starts.
+//! The photos, keys and withdrawals in one run of 65 536 entries, and the file that keeps them between starts.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -18,11 +18,13 @@ use jurat_store::LogReader;
 use jurat_trust::KeyBytes;
 use serde_json::Value;
 
-/// The name of [`Stored`] in a file's checksum. A file with another layout fails the check, so its entries are read again.
-const LAYOUT: &[u8] = b"photos, findings, standings";
+use super::withdrawn::{ShortId, named_by};
 
-/// The layout of a run's file after its checksum: the photos, the findings, and the entries of standing.
-type Stored = (StoredLists, StoredLists, Vec<Vec<u8>>);
+/// The name of [`Stored`] in a file's checksum. A file with another layout fails the check, so its entries are read again.
+const LAYOUT: &[u8] = b"photos, findings, standings, withdrawn";
+
+/// The layout of a run's file after its checksum: the photos, the findings, the entries of standing, and the withdrawn ids.
+type Stored = (StoredLists, StoredLists, Vec<Vec<u8>>, Vec<ShortId>);
 /// Keys with their rows.
 type StoredLists = Vec<([u8; 32], Vec<u8>)>;
 
@@ -33,6 +35,8 @@ pub(super) struct Run {
     rows: BTreeMap<PhotoList, Vec<Row>>,
     /// The entries that say whose a key is.
     standings: Vec<Vec<u8>>,
+    /// The statements that the run's withdrawals name.
+    withdrawn: Vec<ShortId>,
 }
 
 /// Returns the list and the row of an entry, if it has a picture's hash.
@@ -58,6 +62,7 @@ impl Run {
     pub(super) fn of_entries(first: u64, entries: &[Arc<[u8]>]) -> Self {
         let mut run = Self::default();
         for (index, entry) in (first..).zip(entries) {
+            run.withdrawn.extend(named_by(entry));
             if let Some((list, row)) = row_of(index, entry) {
                 // Most strangers have one photo, and a list would begin with room for four.
                 run.rows.entry(list).or_insert_with(|| Vec::with_capacity(1)).push(row);
@@ -73,6 +78,7 @@ impl Run {
             self.rows.entry(list).and_modify(|known| known.extend(&rows)).or_insert(rows);
         }
         self.standings.extend(later.standings);
+        self.withdrawn.extend(later.withdrawn);
     }
 
     /// Removes the rows of some entries. Returns true if it had any.
@@ -103,6 +109,10 @@ impl Run {
         &self.standings
     }
 
+    pub(super) fn withdrawn(&self) -> &[ShortId] {
+        &self.withdrawn
+    }
+
     /// Reads the file of a complete run. Returns `None` if it is missing, damaged, or of another log than this one.
     pub(super) fn load(dir: &Path, number: u64, log: &LogReader) -> Option<Self> {
         let mut content = Vec::new();
@@ -112,14 +122,14 @@ impl Run {
             return None;
         }
 
-        let (photos, findings, standings): Stored = jurat_codec::decode(body).ok()?;
+        let (photos, findings, standings, withdrawn): Stored = jurat_codec::decode(body).ok()?;
         let mut rows = BTreeMap::new();
         for (kind, lists) in [(PhotoKind::Photo, photos), (PhotoKind::Finding, findings)] {
             for (key, bytes) in lists {
                 rows.insert(kind.of(KeyBytes(key)), Rows::parse(&bytes).ok()?.iter().collect());
             }
         }
-        Some(Self { rows, standings })
+        Some(Self { rows, standings, withdrawn })
     }
 
     /// Writes the file of a complete run. It is not synced: after a crash, its checksum decides.
@@ -133,6 +143,7 @@ impl Run {
             stored(PhotoKind::Photo),
             stored(PhotoKind::Finding),
             self.standings.clone(),
+            self.withdrawn.clone(),
         ));
 
         fs::create_dir_all(dir)?;
@@ -159,7 +170,7 @@ mod pins {
 
     #[test]
     fn run() {
-        let run: Stored = (vec![([1; 32], vec![2])], vec![([3; 32], vec![4])], vec![vec![5]]);
+        let run: Stored = (vec![([1; 32], vec![2])], vec![([3; 32], vec![4])], vec![vec![5]], vec![6]);
         check("photo run", &[run]);
     }
 }

@@ -19,7 +19,10 @@ use jurat_store::LogReader;
 use jurat_trust::KeyBytes;
 use tracing::warn;
 
-use super::run::checksum;
+use super::{
+    run::checksum,
+    withdrawn::{ShortId, Withdrawn, shortened},
+};
 
 /// Size of a run's file in bytes: the checksum, the multiplier and the tags.
 const FILE_BYTES: u64 = 32 + 8 + 4 * LOOKUP_RUN;
@@ -78,7 +81,7 @@ impl EntryFilter {
 }
 
 /// Returns [`jurat_log::withdrawal_subject`] of an encoded attestation. Decoding its key would cost more than the hashes.
-fn statement_id(entry: &[u8]) -> Option<Digest> {
+pub(super) fn statement_id(entry: &[u8]) -> Option<Digest> {
     let (key, payload) = key_and_payload(entry)?;
     // The payload type follows the entry's kind, the key with its name, the signature and the type's length.
     let start = 3 + usize::from(*entry.get(2)?) + 1 + 32 + 64 + 1;
@@ -104,22 +107,22 @@ struct RunTags {
 }
 
 impl RunTags {
+    fn hash(&self, id: ShortId) -> u16 {
+        let [high, low, ..] = id.wrapping_mul(self.multiplier).to_be_bytes();
+        u16::from_be_bytes([high, low]).max(STATEMENT + 1)
+    }
+
     fn tag_of(&self, filter: EntryFilter) -> u16 {
-        let hash = |bytes: &[u8; 32]| {
-            let prefix = bytes.first_chunk().copied().map_or(0, u64::from_be_bytes);
-            let [high, low, ..] = prefix.wrapping_mul(self.multiplier).to_be_bytes();
-            u16::from_be_bytes([high, low]).max(STATEMENT + 1)
-        };
         match filter {
             EntryFilter::Governance => GOVERNANCE,
             EntryFilter::Statements => STATEMENT,
-            EntryFilter::Key(key) => hash(&key.0),
-            EntryFilter::Statement(id) => hash(id.as_bytes()),
+            EntryFilter::Key(key) => self.hash(shortened(&key.0)),
+            EntryFilter::Statement(id) => self.hash(shortened(id.as_bytes())),
         }
     }
 
-    /// Returns a test of whether an entry with some tags may pass one of the filters.
-    fn sieve(&self, filters: &[EntryFilter]) -> impl Fn(Tags) -> bool + use<> {
+    /// Returns a test of whether an entry with some tags may pass one of the filters, and be `among` the withdrawn ones.
+    fn sieve(&self, filters: &[EntryFilter], among: Option<&Withdrawn>) -> impl Fn(Tags) -> bool + use<> {
         let mut groups = vec![false; 1 << u16::BITS];
         let mut statements = groups.clone();
         for filter in filters {
@@ -130,7 +133,14 @@ impl RunTags {
                 EntryFilter::Governance | EntryFilter::Key(_) => groups[tag] = true,
             }
         }
-        move |tags| groups[usize::from(tags.group)] || statements[usize::from(tags.statement)]
+        let mut allowed = vec![among.is_none(); 1 << u16::BITS];
+        for id in among.iter().flat_map(|withdrawn| &withdrawn.0) {
+            allowed[usize::from(self.hash(*id))] = true;
+        }
+        move |tags| {
+            let statement = usize::from(tags.statement);
+            (groups[usize::from(tags.group)] || statements[statement]) && allowed[statement]
+        }
     }
 }
 
@@ -167,12 +177,18 @@ impl EntryTags {
         *self.newest.lock().unwrap_or_else(PoisonError::into_inner) = Some((number, run));
     }
 
-    /// Returns the indexes in a range that may pass one of the filters, the newest first. It reads each file when it gets there.
-    pub fn candidates(&self, filters: &[EntryFilter], range: Range<u64>) -> impl Iterator<Item = u64> {
+    /// Returns the indexes in a range that may pass one of the filters, and be `among` the withdrawn statements if those are
+    /// given. The newest come first, and each file is read when its turn comes.
+    pub fn candidates(
+        &self,
+        filters: &[EntryFilter],
+        among: Option<&Withdrawn>,
+        range: Range<u64>,
+    ) -> impl Iterator<Item = u64> {
         let numbers = range.start / LOOKUP_RUN..range.end.div_ceil(LOOKUP_RUN);
         numbers.rev().flat_map(move |number| {
             let run = self.in_memory(number).or_else(|| self.load(number)).unwrap_or_default();
-            let may_pass = run.sieve(filters);
+            let may_pass = run.sieve(filters, among);
             let first = number * LOOKUP_RUN;
             (range.start.max(first)..range.end.min(first + LOOKUP_RUN)).rev().filter(move |index| {
                 let tags = usize::try_from(index - first).ok().and_then(|place| run.tags.get(place));

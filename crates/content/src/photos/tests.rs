@@ -135,12 +135,13 @@ fn tags_lead_to_rare_entries_and_a_damaged_file_hides_none() {
         5 => photo(DESK, index),
         _ => index.to_be_bytes().into(),
     });
-    let found = |lists: &PhotoLists, filter| lists.tags.candidates(&[filter], 0..SIZE).collect::<Vec<_>>();
+    let found =
+        |lists: &PhotoLists, filter| lists.tags.candidates(&[filter], None, 0..SIZE).collect::<Vec<_>>();
     let (lists, _) = built(&log, data.path());
     assert_eq!(found(&lists, EntryFilter::Governance), [LOOKUP_RUN, 3]);
     assert_eq!(found(&lists, EntryFilter::Statements), [5]);
     assert_eq!(found(&built(&log, data.path()).0, EntryFilter::Key(DESK)), [5]);
-    assert_eq!(lists.tags.candidates(&[EntryFilter::Governance], 4..LOOKUP_RUN).count(), 0);
+    assert_eq!(lists.tags.candidates(&[EntryFilter::Governance], None, 4..LOOKUP_RUN).count(), 0);
 
     let file = data.path().join("photos/0.tags");
     let mut content = fs::read(&file).unwrap();
@@ -164,7 +165,7 @@ fn tags_lead_to_the_statement_that_a_withdrawal_names_even_after_an_upgrade() {
     });
     let wanted = [EntryFilter::Statement(jurat_log::withdrawal_subject(&signed("named")))];
     let found = || {
-        let candidates: Vec<_> = built(&log, data.path()).0.tags.candidates(&wanted, 0..SIZE).collect();
+        let candidates: Vec<_> = built(&log, data.path()).0.tags.candidates(&wanted, None, 0..SIZE).collect();
         // Two ids have the same tag once in 65 536 times.
         assert!(candidates == [5] || candidates == [6, 5], "{} candidates", candidates.len());
     };
@@ -177,6 +178,44 @@ fn tags_lead_to_the_statement_that_a_withdrawal_names_even_after_an_upgrade() {
     let sum = run::checksum(&body, 0, &log.reader()).unwrap();
     fs::write(data.path().join("photos/0.tags"), [sum.as_bytes().as_slice(), &body].concat()).unwrap();
     found();
+}
+
+#[test]
+fn a_withdrawal_leads_to_its_statement_in_another_run_also_after_a_restart() {
+    let key = SigningKey::from_seed(&[1; 32]);
+    let signed = |subject: Digest, kind: &str| {
+        let subject = serde_json::json!([{"digest": {"sha256": subject.to_string()}}]);
+        let statement = serde_json::json!({
+            "_type": "https://in-toto.io/Statement/v1", "subject": subject, "predicateType": kind,
+            "predicate": {"about": jurat_log::WITHDRAWAL_TYPE},
+        });
+        let (name, payload) = (KeyName::new("desk").unwrap(), statement.to_string().into_bytes());
+        Attestation::sign(&key, name, jurat_log::STATEMENT_PAYLOAD_TYPE, payload).unwrap()
+    };
+    let statement = |index: u64| signed(Digest::of(&index.to_be_bytes()), "urn:plain");
+    let about = |index, kind| signed(jurat_log::withdrawal_subject(&statement(index)), kind);
+    let encoded = |attestation| Entry::Attestation(attestation).encode();
+    let data = tempfile::tempdir().unwrap();
+    let log = log_of(SIZE, |index| match index {
+        0..100 => encoded(statement(index)),
+        100 => encoded(about(5, jurat_log::WITHDRAWAL_TYPE)),
+        101 => encoded(about(6, "urn:remark")),
+        LOOKUP_RUN => encoded(about(7, jurat_log::WITHDRAWAL_TYPE)),
+        _ => index.to_be_bytes().into(),
+    });
+
+    for _ in 0..2 {
+        let (lists, _) = built(&log, data.path());
+        let withdrawn = lists.withdrawn();
+        let found = |filter| lists.tags.candidates(&[filter], Some(&withdrawn), 0..SIZE).collect::<Vec<_>>();
+        let candidates = found(EntryFilter::Statements);
+        // Two ids have the same tag once in 65 536 times.
+        assert!(candidates.contains(&5) && candidates.contains(&7) && candidates.len() < 6, "{candidates:?}");
+        assert_eq!(found(EntryFilter::Governance), [0; 0]);
+        let named: Vec<_> =
+            (0..100).filter(|index| withdrawn.includes(&encoded(statement(*index)))).collect();
+        assert_eq!(named, [5, 7]);
+    }
 }
 
 #[test]

@@ -81,7 +81,7 @@ pub(super) fn catch_up(log: &LogView) -> Result<(), Problem> {
     if log.photos.catch_up().map_err(|error| Problem::internal(&error))? {
         return Ok(());
     }
-    let detail = "this node is still reading its log for photos: ask again, or ask another node";
+    let detail = "this node is still indexing its log: ask again, or ask another node";
     Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not ready", detail).retry_after(1))
 }
 

@@ -42,6 +42,8 @@ pub(crate) struct Span {
     order: Order,
     /// Public keys, with commas.
     key: Option<String>,
+    /// The id of a federation whose attestors are added to the keys.
+    federation: Option<String>,
     /// The ids by which withdrawals name statements, with commas.
     statement: Option<String>,
     kind: Option<Kind>,
@@ -215,7 +217,7 @@ fn read_records(log: &LogView, span: &Span) -> Result<Stretch, Problem> {
     if start < log.minimum_index.value() {
         return Err(log.pruned());
     }
-    let selection = Selection::of(span)?;
+    let selection = Selection::of(span, log)?;
     if span.order == Order::Newest {
         return newest::read(log, &*log.withheld()?, span, &selection)
             .map_err(|error| Problem::internal(&error));

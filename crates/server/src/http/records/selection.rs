@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, ops::Range};
 
 use jurat_client::time::parse_rfc3339;
 use jurat_config::Withheld;
-use jurat_content::EntryFilter;
+use jurat_content::{EntryFilter, Withdrawn};
 use jurat_crypto::Digest;
 use jurat_http::Problem;
 use jurat_log::{LeafIndex, Redaction, SearchTerm, UnixMillis, WITHDRAWAL_TYPE, key_and_payload};
@@ -14,7 +14,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::{Span, list, words::Words, wrong};
-use crate::http::LogView;
+use crate::http::{LogView, photos::catch_up};
 
 /// Maximum number of keys, and of statement ids, in a query. This many fit into the request line that nginx accepts.
 const MAX_LISTED: usize = 100;
@@ -39,6 +39,8 @@ pub(super) enum Kind {
     Corrections,
     Withdrawals,
     Findings,
+    /// The statements that a withdrawal names, whoever has signed that.
+    Withdrawn,
     /// The entries that this node withholds, or that the council has erased.
     Redacted,
 }
@@ -50,7 +52,7 @@ impl Kind {
             Self::Corrections => "caption",
             Self::Withdrawals => "withdrawal",
             Self::Findings => "finding",
-            Self::Statements | Self::Governance | Self::Attestations | Self::Redacted => "",
+            Self::Statements | Self::Governance | Self::Attestations | Self::Withdrawn | Self::Redacted => "",
         }
     }
 }
@@ -64,6 +66,8 @@ pub(super) struct Selection {
     kind: Option<Kind>,
     /// Whether only the placeholders of withheld and erased entries match.
     is_redacted: bool,
+    /// The only statements that match, if the withdrawn ones are wanted.
+    withdrawn: Option<Withdrawn>,
     /// The federation against whose files a finding has to be.
     against: Option<FederationId>,
     words: Words,
@@ -72,31 +76,44 @@ pub(super) struct Selection {
 }
 
 impl Selection {
-    pub(super) fn of(span: &Span) -> Result<Self, Problem> {
+    pub(super) fn of(span: &Span, log: &LogView) -> Result<Self, Problem> {
+        let federation = |field: &str, id: Option<&str>| {
+            let id = id.map(FederationId::new).transpose();
+            id.map_err(|_| wrong(field, format!("{field} is an id such as fed:paper")))
+        };
         let digests = |field, text| list::<Digest>(field, text, MAX_LISTED).map(Vec::into_iter);
         let ids = digests("statement", span.statement.as_deref())?.map(EntryFilter::Statement);
-        let keys =
-            digests("key", span.key.as_deref())?.map(|key| EntryFilter::Key(KeyBytes(*key.as_bytes())));
+        let keys = digests("key", span.key.as_deref())?.map(|key| KeyBytes(*key.as_bytes()));
+        let author = federation("federation", span.federation.as_deref())?;
         let words = Words::parse(span.words.as_deref().unwrap_or_default());
-        let against = span.against.as_deref().map(FederationId::new).transpose();
-        let against = against.map_err(|_| wrong("against", "against is an id such as fed:paper".into()))?;
+        let against = federation("against", span.against.as_deref())?;
         let kind = match (span.kind, &against) {
             (kind, None) => kind,
             (None | Some(Kind::Findings), Some(_)) => Some(Kind::Findings),
             (Some(_), Some(_)) => return Err(wrong("against", "against selects only findings".into())),
         };
 
-        let mut groups = vec![ids.collect(), keys.collect()];
+        if author.is_some() || kind == Some(Kind::Withdrawn) {
+            catch_up(log)?;
+        }
+
+        let mut groups = Vec::from_iter(span.statement.is_some().then(|| ids.collect()));
+        if span.key.is_some() || author.is_some() {
+            let attestors = author.iter().flat_map(|id| log.photos.attestors_of(id));
+            groups.push(keys.chain(attestors).map(EntryFilter::Key).collect());
+        }
         match kind {
             Some(Kind::Governance) => groups.push(vec![EntryFilter::Governance]),
             None | Some(Kind::Redacted) if words.is_empty() => {}
             _ => groups.push(vec![EntryFilter::Statements]),
         }
-        groups.retain(|filters| !filters.is_empty());
 
         Ok(Self {
             groups,
-            kind: kind.filter(|kind| !matches!(kind, Kind::Statements | Kind::Governance | Kind::Redacted)),
+            kind: kind.filter(|kind| {
+                !matches!(kind, Kind::Statements | Kind::Governance | Kind::Withdrawn | Kind::Redacted)
+            }),
+            withdrawn: (kind == Some(Kind::Withdrawn)).then(|| log.photos.withdrawn()),
             is_redacted: kind == Some(Kind::Redacted),
             against,
             words,
@@ -133,7 +150,7 @@ impl Selection {
         let Some(narrowest) = self.groups.first() else { return Ok(Box::new(range.rev())) };
         // Entries without a tag are all candidates, so the page is right even if this fails.
         drop(log.photos.catch_up());
-        Ok(Box::new(log.photos.tags.candidates(narrowest, range)))
+        Ok(Box::new(log.photos.tags.candidates(narrowest, self.withdrawn.as_ref(), range)))
     }
 
     /// Returns true if the entry, which is given as the public may see it, meets all conditions but the period.
@@ -148,6 +165,9 @@ impl Selection {
         }
         // The operator may have released the entry since the candidates were listed.
         if self.is_redacted && Redaction::decode(entry).is_none() {
+            return Ok(false);
+        }
+        if self.withdrawn.as_ref().is_some_and(|withdrawn| !withdrawn.includes(entry)) {
             return Ok(false);
         }
         if !self.needs_text() {
