@@ -30,7 +30,7 @@ use jurat_verify::{
 };
 use serde_json::value::RawValue;
 
-use self::written::Public;
+use self::written::Vouched;
 pub(crate) use self::written::Written;
 use crate::{
     Claim, Event, Failure, Warning,
@@ -124,7 +124,7 @@ impl Writer<'_> {
             manifest.to_bytes().map_err(|reason| Failure::Usage(reason).about(&names::shown(file)))?;
         let digest = Digest::of(&bytes);
 
-        let (public, earlier) =
+        let (vouched, earlier) =
             self.past_in_log(&manifest, &digest, &states, &changes.changed, (&selected.file, base));
         let path = store(base, &bytes, self.claim.is_private())
             .map_err(|failure| failure.map(|text| text + "; -o names another directory"))?;
@@ -135,9 +135,10 @@ impl Writer<'_> {
         let written = Written {
             root: selected.file.clone(),
             changed: changes.changed,
-            public,
+            vouched,
             earlier,
             is_new,
+            is_private: self.claim.is_private(),
             is_further: is_new && known.iter().any(|other| other.subjects() != manifest.subjects),
             is_routine: self.claim.is_routine,
             vouches_again: self.claim.vouches_again,
@@ -145,7 +146,7 @@ impl Writer<'_> {
         Ok(Some((Selected { file: path, below: PathBuf::new(), digest: Some(digest) }, written)))
     }
 
-    /// Returns the public things that a manifest with this digest vouches for, and the earlier contents of its changed files.
+    /// Returns the things that a manifest with this digest vouches for, and the earlier contents of its changed files.
     /// A private manifest has no earlier contents, since a question about them would tell the node what its entry is about.
     fn past_in_log(
         &mut self,
@@ -154,12 +155,12 @@ impl Writer<'_> {
         states: &[AttestedState],
         changed: &[PathBuf],
         (root, base): (&Path, &Path),
-    ) -> (Vec<Public>, Vec<(PathBuf, Digest)>) {
-        let (mut public, mut earlier) = (Vec::new(), Vec::new());
+    ) -> (Vec<Vouched>, Vec<(PathBuf, Digest)>) {
+        let (mut vouched, mut earlier) = (Vec::new(), Vec::new());
         let inquiry = self.finder.inquiry;
         let mut own = states.iter().filter(|state| state.is_own(inquiry));
         if own.clone().any(|state| state.manifest.trimmed_digest == *digest) {
-            return (public, earlier);
+            return (vouched, earlier);
         }
         let contents = |state: Option<&AttestedState>| -> HashSet<_> {
             state.iter().flat_map(|it| it.manifest.subjects()).map(|item| item.content).collect()
@@ -168,7 +169,7 @@ impl Writer<'_> {
             let digest = latest.manifest.trimmed_digest;
             let listed = contents(states.first());
             if manifest.subjects.iter().any(|item| listed.contains(&item.content)) {
-                public.push(Public {
+                vouched.push(Vouched {
                     path: root.into(),
                     digest,
                     entries: vec![latest.entry()],
@@ -195,13 +196,11 @@ impl Writer<'_> {
                 earlier.extend(contents.map(|(content, _)| (file.clone(), content)));
             }
             let entries = past.publications(&digest);
-            if !entries.is_empty() {
-                let listed_by = last.filter(|_| listed.contains(&item.content)).map(AttestedState::index);
-                let is_unnamed = self.claim.is_private();
-                public.push(Public { path: file, digest, entries, listed_by, is_unnamed });
-            }
+            let listed_by = last.filter(|_| listed.contains(&item.content)).map(AttestedState::index);
+            let is_unnamed = self.claim.is_private();
+            vouched.push(Vouched { path: file, digest, entries, listed_by, is_unnamed });
         }
-        (public, earlier)
+        (vouched, earlier)
     }
 
     /// Returns the attested states of the file or folder that a manifest describes, the latest first. They need not have been

@@ -18,6 +18,7 @@ pub(crate) mod replacements;
 pub(crate) mod retractions;
 mod suspects;
 mod undecided;
+pub(crate) mod unreceipted;
 
 use std::{cell::OnceCell, collections::BTreeSet, sync::Arc};
 

@@ -14,7 +14,10 @@ use jurat_verify::VerifyingKey;
 use crate::{
     Council, Digest, Failure, FederationId, Vkey,
     changes::{Entry, Replaced},
-    standing::{NodeAnswer, NodeLog, Reader, contents::Retraction, held::Held, replacements::Effect},
+    standing::{
+        NodeAnswer, NodeLog, Reader, contents::Retraction, held::Held, replacements::Effect,
+        unreceipted::Listing,
+    },
 };
 
 /// Maximum number of refused files that a batch looks up only to word a message.
@@ -65,6 +68,8 @@ pub(crate) struct Inquiry {
     unanswered: OnceLock<Failure>,
     /// The first failure to show the entries of some receipts. A manifest has one receipt for many files.
     shortness: OnceLock<Failure>,
+    /// The author's withdrawn files, which all manifests of a batch share. It is `None` if no node lists them.
+    listing: OnceLock<Result<Option<Listing>, Failure>>,
     remarks: AtomicUsize,
 }
 
@@ -78,6 +83,7 @@ impl Inquiry {
             outage: OnceLock::new(),
             unanswered: OnceLock::new(),
             shortness: OnceLock::new(),
+            listing: OnceLock::new(),
             remarks: AtomicUsize::new(0),
         }
     }
@@ -152,6 +158,28 @@ impl Inquiry {
             .map_or_else(|| self.unshown(contents), Ok)
     }
 
+    /// Like [`retractions`](Self::retractions), for contents that the node must not learn. Returns `None` if no node can tell.
+    pub(crate) fn retractions_by_listing(
+        &self,
+        contents: &BTreeSet<Digest>,
+        is_private: bool,
+    ) -> Result<Option<BTreeMap<Digest, Retraction>>, Failure> {
+        let Some(listing) = self.listing.get_or_init(|| self.list()).as_ref().map_err(Failure::clone)? else {
+            return Ok(None);
+        };
+        let mut found = listing.hidden(contents);
+        found.extend(self.retractions(&listing.questions(contents, is_private))?);
+        found.retain(|content, _| contents.contains(content));
+        Ok(Some(found))
+    }
+
+    fn list(&self) -> Result<Option<Listing>, Failure> {
+        match self.ask_reader(|reader| reader.gather(|log| log.listing_of(&self.signer)))? {
+            Some(lists) => Ok(lists.into_iter().flatten().reduce(Listing::join)),
+            None => Ok((!self.has_entries()?).then(Listing::default)),
+        }
+    }
+
     /// Returns those contents with an [unknown](Retraction::Unknown) past that their receipts prove not to be withdrawn.
     pub(crate) fn cleared(&self, held: &[Held<'_>]) -> Result<BTreeSet<Digest>, Failure> {
         if held.is_empty() {
@@ -172,12 +200,12 @@ impl Inquiry {
 
     /// Returns the retractions in a log that answers no question. Only an empty one is known to have none.
     fn unshown(&self, contents: &BTreeSet<Digest>) -> Result<BTreeMap<Digest, Retraction>, Failure> {
-        match &self.trust {
-            Some(trust) if trust.council.check(None)?.had(0) => {
-                Ok(contents.iter().map(|content| (*content, Retraction::Unshown)).collect())
-            }
-            _ => Ok(BTreeMap::new()),
-        }
+        let has_entries = self.has_entries()?;
+        Ok(contents.iter().filter(|_| has_entries).map(|content| (*content, Retraction::Unshown)).collect())
+    }
+
+    fn has_entries(&self) -> Result<bool, Failure> {
+        self.trust.as_ref().map_or(Ok(false), |trust| Ok(trust.council.check(None)?.had(0)))
     }
 
     /// Like [`ask`](Self::ask), but the first failure is the answer to all later questions.
@@ -194,13 +222,17 @@ impl Inquiry {
         &self,
         question: impl FnMut(&NodeLog) -> Result<NodeAnswer<T>, Failure>,
     ) -> Result<Option<T>, Failure> {
+        self.ask_reader(|reader| reader.settle(question))
+    }
+
+    fn ask_reader<T>(&self, read: impl FnOnce(&Reader) -> Result<T, Failure>) -> Result<Option<T>, Failure> {
         self.outage().map_or(Ok(()), |outage| Err(outage.clone()))?;
         let Some(Trust { council, .. }) = &self.trust else { return Ok(None) };
         if !council.check(None)?.had(0) {
             return Ok(None);
         }
         let reader = Reader::of(council);
-        match reader.settle(question) {
+        match read(&reader) {
             Err(_) if !reader.offers_lookups() => Ok(None),
             answer => answer.map(Some),
         }

@@ -3,6 +3,7 @@
 mod costs;
 mod evidence;
 mod front;
+mod manifests;
 mod memory;
 mod meter;
 mod pins;

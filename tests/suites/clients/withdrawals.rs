@@ -7,7 +7,7 @@ use jurat_attest::Digest;
 use super::{Conduct, FOUNDER, Front, Scene};
 
 impl Scene {
-    fn write(&self, name: &str, content: &str) {
+    pub(super) fn write(&self, name: &str, content: &str) {
         let path = self.dir.path().join(name);
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         fs::write(path, content).unwrap();

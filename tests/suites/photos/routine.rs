@@ -77,6 +77,26 @@ fn only_the_authors_hidden_entries_keep_a_file_out_of_a_run() {
 }
 
 #[test]
+fn a_manifest_leaves_what_a_colleague_has_taken_back_although_no_receipt_is_at_hand() {
+    let desk = Desk::newsroom();
+    desk.draw("harbour", 1);
+    desk.run("attest --photo harbour.png --rendition harbour-s.png --key day.key").success();
+    desk.run("withdraw harbour.png.jurat --reason staged --key lab").success();
+    desk.write("size/copy", fs::read(desk.at("harbour-s.png")).unwrap());
+    desk.refuses("attest --manifest size --key night.key", 1, "copy stays withdrawn (\"staged\")");
+
+    desk.write("letter", "letter");
+    let index = desk.size();
+    desk.run("attest letter --caption name --key day.key").success();
+    desk.hide(index, true);
+    desk.write("erased/copy", "letter");
+    desk.refuses("attest --manifest erased --key night.key", 1, &format!("entry {index} is erased"));
+
+    desk.run("keygen --name stranger -o stranger.key").success();
+    assert_eq!(desk.run("attest --manifest size erased --key stranger.key").success().stderr, "");
+}
+
+#[test]
 fn a_withheld_entry_fails_no_run_over_photos_whose_receipts_show_sizes() {
     let desk = Desk::with_key();
     desk.run("keygen --name stranger -o stranger.key").success();

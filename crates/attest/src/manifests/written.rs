@@ -20,37 +20,41 @@ use crate::{
     trust::Inquiry,
 };
 
+const NO_LIST: &str = "no node lists withdrawn statements; name one of this version";
+
 /// A manifest that is on the disk, and not yet signed.
-#[expect(clippy::struct_excessive_bools, reason = "two facts and two options, all independent")]
+#[expect(clippy::struct_excessive_bools, reason = "three facts and two options, all independent")]
 pub(crate) struct Written {
     /// The file or folder that it describes.
     pub(super) root: PathBuf,
     /// The files in it that were attested with other content before.
     pub(crate) changed: Vec<PathBuf>,
-    /// The things in it that the log knows. There are none if the manifest is attested already.
-    pub(super) public: Vec<Public>,
+    /// The things that it vouches for. There are none if the manifest is attested already.
+    pub(super) vouched: Vec<Vouched>,
     /// The earlier contents of its files, whose withdrawal doesn't cover the present ones.
     pub(super) earlier: Vec<(PathBuf, Digest)>,
     pub(super) is_new: bool,
+    /// True if no request may tell the node which files it has.
+    pub(super) is_private: bool,
     /// True if it lies beside manifests of other content.
     pub(super) is_further: bool,
     pub(super) is_routine: bool,
     pub(super) vouches_again: bool,
 }
 
-/// A file with a public receipt, or the folder's last manifest.
-pub(super) struct Public {
+/// A file in a manifest, or the folder's last manifest.
+pub(super) struct Vouched {
     pub(super) path: PathBuf,
     pub(super) digest: Digest,
-    /// The entries of its receipts.
+    /// The entries of its public receipts at hand.
     pub(super) entries: Vec<Arc<Entry>>,
     /// The entry of the signer's last manifest, if that lists it too. An older withdrawal was overruled then.
     pub(super) listed_by: Option<u64>,
-    /// True for a file in a private manifest. The log is read from its entry on, so that no request names it.
+    /// True for a file in a private manifest. With a receipt, the log is read from its entry on, so that no request names it.
     pub(super) is_unnamed: bool,
 }
 
-impl Public {
+impl Vouched {
     fn first(&self) -> Option<(u64, &Path)> {
         self.entries.iter().map(|it| (it.index, it.receipt.as_path())).min()
     }
@@ -93,8 +97,14 @@ impl Written {
         }
     }
 
-    fn retractions(&self, inquiry: &Inquiry) -> Result<BTreeMap<Digest, Retraction>, Failure> {
-        let (unnamed, named): (Vec<_>, Vec<_>) = self.public.iter().partition(|it| it.is_unnamed);
+    fn retractions(
+        &self,
+        inquiry: &Inquiry,
+        reporter: &Reporter<'_>,
+    ) -> Result<BTreeMap<Digest, Retraction>, Failure> {
+        let (unreceipted, public): (Vec<_>, Vec<_>) =
+            self.vouched.iter().partition(|it| it.entries.is_empty());
+        let (unnamed, named): (Vec<_>, Vec<_>) = public.iter().copied().partition(|it| it.is_unnamed);
         let mut contents: BTreeSet<_> = named.iter().map(|it| it.digest).collect();
         contents.extend(self.earlier.iter().map(|(_, content)| *content));
         let mut found = inquiry.retractions(&contents)?;
@@ -102,6 +112,19 @@ impl Written {
             found.extend(
                 inquiry.retractions_by_reading(&unnamed.iter().map(|it| it.digest).collect(), start)?,
             );
+        }
+
+        // A copy has the standing of the file whose receipt is at hand.
+        let mut unknown: BTreeSet<_> = unreceipted.iter().map(|it| it.digest).collect();
+        for known in &public {
+            unknown.remove(&known.digest);
+        }
+        if !unknown.is_empty() {
+            match inquiry.retractions_by_listing(&unknown, self.is_private)? {
+                Some(listed) => found.extend(listed),
+                None => reporter
+                    .warn(Warning::NotChecked { files: vec![self.root.clone()], reason: NO_LIST.into() }),
+            }
         }
         Ok(found)
     }
@@ -112,16 +135,18 @@ impl Written {
         reporter: &Reporter<'_>,
     ) -> Result<Vec<(&Path, Warning)>, Failure> {
         if !self.vouches_again {
-            inquiry.demand_entries(self.public.iter().filter_map(Public::first).collect())?;
+            inquiry.demand_entries(self.vouched.iter().filter_map(Vouched::first).collect())?;
         }
         let explain = |failure: Failure| {
             if failure.is_inconclusive() { unknown_past(&self.root, &failure) } else { failure }
         };
-        let retractions = self.retractions(inquiry).map_err(explain)?;
-        let is_open = |it: &&Public| {
-            !self.vouches_again && matches!(retractions.get(&it.digest), Some(Retraction::Unknown(_)))
+        let retractions = self.retractions(inquiry, reporter).map_err(explain)?;
+        let is_open = |it: &&Vouched| {
+            !self.vouches_again
+                && !it.entries.is_empty()
+                && matches!(retractions.get(&it.digest), Some(Retraction::Unknown(_)))
         };
-        let open: Vec<_> = self.public.iter().filter(is_open).map(Public::held).collect();
+        let open: Vec<_> = self.vouched.iter().filter(is_open).map(Vouched::held).collect();
         let cleared = inquiry.cleared(&open).map_err(explain)?;
 
         let mut gaps = Vec::new();
@@ -137,7 +162,7 @@ impl Written {
         }
 
         let mut obstacles = Vec::new();
-        for Public { path, digest, listed_by, .. } in &self.public {
+        for Vouched { path, digest, listed_by, .. } in &self.vouched {
             let (index, reason) = match retractions.get(digest) {
                 Some(Retraction::Withdrawn { by, reason }) => (by, reason.clone()),
                 Some(Retraction::Hidden { index, is_erased }) => (

@@ -142,6 +142,9 @@ pub(super) fn offers_lookups(node: &Candidate) -> bool {
 
 /// Returns false if a server refuses a route for good. One that fails in any other way may recover.
 pub(super) fn serves(source: &dyn Source, route: &str) -> bool {
-    let Err(failure) = source.ask(route) else { return true };
-    failure.refusal().is_none_or(|refusal| !NOT_SERVED.contains(&refusal.status()))
+    !source.ask(route).is_err_and(|failure| is_not_served(&failure))
+}
+
+pub(super) fn is_not_served(failure: &Failure) -> bool {
+    failure.refusal().is_some_and(|refusal| NOT_SERVED.contains(&refusal.status()))
 }

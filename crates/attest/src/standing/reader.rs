@@ -77,23 +77,42 @@ impl Reader {
         is_complete: impl Fn(&T) -> bool,
     ) -> Result<T, Failure> {
         let view = self.view.as_ref().map_err(Failure::clone)?;
-        let attempt = |node: &Candidate| {
-            let mut logs = self.logs.borrow_mut();
-            let opened = logs.entry(node.rank).or_insert_with(|| self.open(view, node));
-            let log = opened.as_mut().map_err(|failure| failure.clone())?;
-            let mut answer = ask(log);
-            if answer.is_err() && node.scan_for(&mut log.lookup, || !gaps::offers_lookups(node)) {
-                answer = ask(log);
-            }
-            // A gap may concern one file. A node that proves nothing would keep each of the others waiting.
-            if answer.is_err()
-                && let Err(failure) = log.list(&Digest::of(b""), None)
-            {
-                *opened = Err(failure);
-            }
-            answer
-        };
-        view.read(attempt, is_complete)
+        view.read(|node| self.attempt(view, node, &mut ask), is_complete)
+    }
+
+    /// Like [`read`](Self::read), for an answer that nothing proves complete. Adds those of the other nodes that are up.
+    pub(crate) fn gather<T>(
+        &self,
+        mut ask: impl FnMut(&NodeLog) -> Result<T, Failure>,
+    ) -> Result<Vec<T>, Failure> {
+        let mut answers = vec![self.read(&mut ask, |_| true)?];
+        if let Ok(view) = &self.view {
+            let others = view.nodes().skip(1).filter(|node| node.has_responded);
+            answers.extend(others.filter_map(|node| self.attempt(view, node, &mut ask).ok()));
+        }
+        Ok(answers)
+    }
+
+    fn attempt<T>(
+        &self,
+        view: &View,
+        node: &Candidate,
+        ask: &mut impl FnMut(&NodeLog) -> Result<T, Failure>,
+    ) -> Result<T, Failure> {
+        let mut logs = self.logs.borrow_mut();
+        let opened = logs.entry(node.rank).or_insert_with(|| self.open(view, node));
+        let log = opened.as_mut().map_err(|failure| failure.clone())?;
+        let mut answer = ask(log);
+        if answer.is_err() && node.scan_for(&mut log.lookup, || !gaps::offers_lookups(node)) {
+            answer = ask(log);
+        }
+        // A gap may concern one file. A node that proves nothing would keep each of the others waiting.
+        if answer.is_err()
+            && let Err(failure) = log.list(&Digest::of(b""), None)
+        {
+            *opened = Err(failure);
+        }
+        answer
     }
 
     /// Like [`read`](Self::read), for a question whose answer says whether it is final.

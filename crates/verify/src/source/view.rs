@@ -80,6 +80,8 @@ pub struct Candidate {
     pub client: Option<jurat_client::Client>,
     /// The checkpoint that the node has just shown, which saves a round trip when its log is opened.
     pub note: OnceLock<Note>,
+    /// True if the node has shown a checkpoint of the log in the poll.
+    pub has_responded: bool,
     pub(crate) history: OnceLock<Result<CouncilHistory, Failure>>,
     pub(crate) cache: Arc<Cache>,
     opened: OnceLock<Result<Snapshot, Failure>>,
@@ -97,6 +99,7 @@ impl Candidate {
             #[cfg(feature = "online")]
             client: None,
             note: OnceLock::new(),
+            has_responded: false,
             history: OnceLock::new(),
             opened: OnceLock::new(),
             scanned: OnceLock::new(),

@@ -165,7 +165,8 @@ impl Poll<'_> {
 
     /// Returns a node for the view, with the responses that it need not give again.
     fn candidate(&self, node: usize, place: usize, client: &Client, target: Option<Head>) -> Candidate {
-        let candidate = self.location.candidate(place, client);
+        let mut candidate = self.location.candidate(place, client);
+        candidate.has_responded = self.heads.contains_key(&node);
         let Some(Some(Ok(offer))) = self.offers.get(&node) else { return candidate };
         if let Some(history) = &offer.history {
             candidate.history.get_or_init(|| Ok(history.clone()));

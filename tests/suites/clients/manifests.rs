@@ -1,0 +1,62 @@
+//! A manifest with a copy of a withdrawn file, at nodes that hide or forge the list of such files.
+
+use data_encoding::BASE64;
+use jurat_attest::Digest;
+use jurat_log::{Attestation, Entry};
+
+use super::{Conduct, FOUNDER, Front, Scene};
+
+const LIST: &str = "kind=withdrawn";
+
+impl Scene {
+    /// Starts a front that lists these entries as the withdrawn statements.
+    fn listing(&self, entries: &[Vec<u8>]) -> Front {
+        let records: Vec<_> = entries.iter().map(|entry| BASE64.encode(entry)).collect();
+        let page = serde_json::json!({"log_size": 4, "start": 3, "records": records});
+        Front::start(self.http(FOUNDER), Conduct::Responding(LIST, format!("200 -\r\n\r\n{page}").leak()))
+    }
+}
+
+#[test]
+fn a_second_node_shows_the_withdrawn_copy_that_the_first_hides() {
+    let scene = Scene::new();
+    scene.write("release/copy", "early");
+    let old = Front::start(scene.http(FOUNDER), Conduct::Responding(LIST, "400 -\r\n\r\n"));
+    for first in [&scene.listing(&[]), &old] {
+        scene.pin("writer", &[&first.url, &scene.url(FOUNDER)]);
+        let run = scene.run("writer", "attest --manifest release");
+        assert!(run.code == Some(1) && run.stderr.contains("copy stays withdrawn (\"draft\")"), "{run:?}");
+        assert_eq!((first.count(LIST), first.submissions()), (1, 0));
+    }
+
+    let failing = Front::start(scene.http(FOUNDER), Conduct::Responding(LIST, "200 -\r\n\r\n{"));
+    scene.pin("writer", &[&failing.url]);
+    assert_eq!((scene.run("writer", "attest --manifest release").code, failing.submissions()), (Some(3), 0));
+
+    scene.pin("writer", &[&old.url]);
+    let run = scene.run("writer", "attest --manifest release");
+    assert!(run.success().stderr.contains("may vouch for a withdrawn file"), "{run:?}");
+}
+
+#[test]
+fn a_forged_list_confirms_no_guess_about_a_private_file() {
+    let scene = Scene::new();
+    let files = ["secret", "second", "third"];
+    for file in files {
+        scene.write(file, file);
+    }
+    scene.run("desk", "keygen --name desk.example -o node.key").success();
+    let signed_by = |key: &str| {
+        let envelope = scene.run("desk", &format!("attest secret --key {key} --print-dsse"));
+        Entry::Attestation(Attestation::from_envelope(envelope.success().stdout.trim().as_bytes()).unwrap())
+            .encode()
+    };
+    // The signature follows the entry's kind, and the key with its name and type.
+    let mut unsigned = signed_by("desk.key");
+    unsigned[3 + "desk.example".len() + 33] ^= 1;
+
+    let front = scene.listing(&[signed_by("node.key"), unsigned]);
+    scene.pin("writer", &[&front.url]);
+    scene.run("writer", &format!("attest --private {}", files.join(" "))).success();
+    assert_eq!((front.count(LIST), front.count(&Digest::of(b"secret").to_string())), (1, 0));
+}
