@@ -221,7 +221,7 @@ fn every_command_of_the_guide_does_what_it_says() {
         assert_eq!(stdout.matches(&format!("\n{}", &line[..15])).count().min(2), 2, "{line}: {stdout}");
     }
     assert!(stdout.contains("says         \"The harbour on Tuesday\""), "{stdout}");
-    assert!(stderr.contains("notes.txt (not a picture)") && stderr.contains("outlines"), "{stderr}");
+    assert!(stderr.contains("notes.txt (not a picture)"), "{stderr}");
     assert_eq!(site.take_requests(), ["/2026/harbour-640.jpg"]);
     assert_eq!(desk.outcome("harbour.jpg --online"), "withdrawn");
     assert_eq!(desk.outcome("archive/1998/bridge.png --online"), "trusted");

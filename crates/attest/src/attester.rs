@@ -92,8 +92,6 @@ impl Attester {
                 ) => {
                     return Err(Failure::Withdrawn(skipped.to_string()));
                 }
-                // This notice is for someone who tries the command.
-                Event::Warning(Warning::PublicOutlines) => {}
                 Event::Warning(warning) => warnings.push(warning),
                 _ => {}
             }

@@ -201,9 +201,6 @@ impl<'a> Batch<'a> {
             return reporter.finish();
         }
 
-        if rounds.has_photos() {
-            reporter.warn(Warning::PublicOutlines);
-        }
         let mut log = council.check_expecting(signer, &rounds.revival().first_needs(&first))?;
         if !rounds.reviser().is_some_and(|reviser| reviser.claim.vouches_again) {
             log = council.demand_entries_of(first.iter().map(|it| &it.place), &log)?.unwrap_or(log);

@@ -69,9 +69,6 @@ pub enum Warning {
         "the type {0:?} is not a URI, and other in-toto tools may refuse it; take one such as https://example.org/review/v1"
     )]
     TypeIsNotUri(String),
-    /// A [`Batch`](crate::Batch) is about to publish the hashes of photos.
-    #[error("a photo's hash is public for ever, and reveals its rough outlines")]
-    PublicOutlines,
 
     /// This file of a photo gets a public address, and has a GPS position.
     #[error(
@@ -198,11 +195,6 @@ pub enum Warning {
         evidence: Vec<PathBuf>,
     },
 
-    /// A private manifest was written, which can't be made again.
-    #[error(
-        "keep the manifest (.jurat.json) safe: nobody can make it again, and handing it over reveals what was attested"
-    )]
-    KeepManifest,
     /// This manifest was written beside others of different content.
     #[error("the earlier manifests stay; readers of this content need the new one, {}, and its receipt", shown(.0))]
     FurtherManifest(PathBuf),

@@ -2,6 +2,7 @@
 
 use std::{fs, path::Path};
 
+use data_encoding::BASE64;
 use jurat_attest::{Anchor, Attester, Claim, Council, Signer};
 use jurat_photo::Drawing;
 use jurat_tests::{Finished, Relay};
@@ -460,6 +461,113 @@ fn a_private_manifest_revives_nothing_and_names_no_standing_file_to_the_node() {
     for file in ["dist/standing", "dist/secret"] {
         assert!(!asked.contains(&jurat_crypto::Digest::of(file.as_bytes()).to_string()), "{file}: {asked}");
     }
+}
+
+#[test]
+fn a_manifest_revives_no_copy_without_a_receipt_and_names_no_unreleased_file_to_the_node() {
+    let solo = Solo::start();
+    let relay = Relay::before(solo.url.trim_start_matches("http://").parse().unwrap());
+    let attest = |job: &str| solo.run(&format!("attest {job} --key ana.key --node {} --json", relay.url));
+    let was_asked =
+        |file: &str| relay.asked().concat().contains(&jurat_crypto::Digest::of(file.as_bytes()).to_string());
+    solo.files("bad withheld returned standing strangers other");
+    solo.attest("bad withheld returned standing other").success();
+    solo.withdraw("bad withheld returned other").success();
+    solo.attest("returned --vouch-again").success();
+    let found = solo.run("find withheld --node {node} --json").json_lines();
+    solo.run(&format!("log withhold council/node-1 {} --reason order", found[0]["index"])).success();
+    solo.run("keygen --name eve").success();
+    solo.run("attest strangers --key eve.key --node {node}").success();
+    solo.run("withdraw strangers --reason no --key eve.key --node {node}").success();
+
+    for (dir, mode) in [("public", "--manifest"), ("private", "--private")] {
+        for file in ["bad", "withheld", "returned", "standing", "strangers", "unreleased"] {
+            solo.write(&format!("{dir}/{file}"), file);
+        }
+        let size = solo.size();
+        let expected = ["bad", "withheld"].map(|file| format!("withdrawn {dir}/{file}"));
+        assert_eq!(refused(&attest(&format!("{mode} {dir}"))), expected);
+        assert_eq!(refused(&attest(&format!("{mode} {dir}/bad"))), expected[..1]);
+        assert_says(&attest(&format!("{mode} {dir} --routine")), 0, "bad stays withdrawn (\"staged\")");
+        assert_eq!(solo.size(), size);
+        assert_eq!(was_asked("other"), dir == "private", "the other withdrawn files hide which one it has");
+
+        assert_says(&attest(&format!("{mode} {dir} --vouch-again")), 0, "vouches for it again");
+        solo.files(&format!("{dir}/more"));
+        attest(&format!("{mode} {dir}")).success();
+    }
+    for file in ["standing", "strangers", "unreleased", "withheld", "public/more"] {
+        assert!(!was_asked(file), "{file}");
+    }
+
+    // The last manifest overrules only the withdrawals before it.
+    solo.withdraw("standing").success();
+    solo.files("public/last");
+    assert_eq!(refused(&attest("--manifest public")), ["withdrawn public/standing"]);
+}
+
+#[test]
+fn everyday_commands_that_succeed_print_no_warning() {
+    let solo = Solo::start();
+    solo.files("report memo scan dist/a dist/b site/a site/b");
+    solo.write("harbour.png", Drawing::new(1, 192, 128).png());
+    solo.write("scan.json", r#"{"scanned": true}"#);
+    let run = |line: &str| {
+        let mut command = solo.as_typed(line);
+        command.env("JURAT_CONFIG", solo.path().join("settings/config.toml"));
+        jurat_tests::finish(command)
+    };
+    for command in [
+        "use {node} --key ana.key",
+        "attest report --caption first",
+        "attest report --caption second",
+        "attest --private memo",
+        "attest --photo harbour.png",
+        "attest scan --predicate @scan.json --type https://example.org/scan",
+        "attest --manifest site",
+        "attest -r dist",
+        "attest -r dist",
+        "verify report memo harbour.png site",
+        "verify -r dist",
+        "verify -r dist --offline",
+        "find report",
+        "find --similar harbour.png --files-from .",
+        "pack report -o evidence.zip",
+        "verify --pack evidence.zip",
+        "withdraw report --reason staged",
+    ] {
+        assert_eq!(run(command).success().stderr, "", "{command}");
+    }
+    assert!(run("verify -r dist").stdout.contains("not checked  files deleted with their receipts"));
+}
+
+#[test]
+fn a_damaged_receipt_is_named_beside_its_replacement() {
+    let solo = Solo::start();
+    solo.attest("report.txt").success();
+    solo.write("report.txt.jurat", &solo.read("report.txt.jurat")[1..]);
+    solo.attest("report.txt").success();
+    let verify = || solo.run("verify report.txt -c council/genesis.json --attestor ana.key --node {node}");
+    assert_says(&verify(), 3, "damaged      report.txt.jurat (restore it, or delete it");
+    solo.remove("report.txt.jurat");
+    verify().success();
+}
+
+#[test]
+fn an_envelope_takes_no_signature_from_a_receipt() {
+    let solo = Solo::start();
+    let sign = || solo.run("attest report.txt --key ana.key --print-dsse").success().stdout.clone();
+    let genuine = sign();
+    solo.attest("report.txt").success();
+
+    let receipt = solo.read("report.txt.jurat");
+    let extra = receipt.lines().find_map(|line| line.strip_prefix("extra ")).unwrap();
+    let mut envelope: Value = serde_json::from_slice(&BASE64.decode(extra.as_bytes()).unwrap()).unwrap();
+    let signature = envelope["signatures"][0]["sig"].take();
+    let false_one = BASE64.encode(&[7; 64]);
+    let altered = genuine.trim().replace(signature.as_str().unwrap(), &false_one);
+    solo.write("report.txt.jurat", receipt.replace(extra, &BASE64.encode(altered.as_bytes())));
+    assert_eq!(sign(), genuine);
 }
 
 #[test]

@@ -228,10 +228,6 @@ impl<'a> Rounds<'a> {
         }
     }
 
-    pub(super) fn has_photos(&self) -> bool {
-        matches!(self, Self::Files(unsigned) if unsigned.claim.photo.is_some())
-    }
-
     /// Returns the number of attestations that are left.
     pub(super) fn left(&self) -> usize {
         match self {
@@ -484,9 +480,6 @@ fn write_manifests(
             }
             Err(failure) => reporter.fail(failure),
         }
-    }
-    if claim.is_private() && !placed.is_empty() {
-        reporter.warn(Warning::KeepManifest);
     }
     Ok((placed, before))
 }

@@ -65,7 +65,8 @@ pub(crate) struct Arguments {
     /// Keep the statement in FILE.jurat.json and log its digest: for a whole folder, or a large predicate
     #[arg(long, conflicts_with = "dsse")]
     manifest: bool,
-    /// Like --manifest, with a random salt: only those who have the manifest can tell what was attested
+    /// Like --manifest, with a random salt: only those who have the manifest can tell what was attested. Nobody can make
+    /// it again, so back it up
     #[arg(long, conflicts_with = "dsse")]
     private: bool,
     /// Publish files although they were attested with --private
@@ -119,7 +120,7 @@ pub(crate) struct Arguments {
     /// The predicate type, a URI
     #[arg(long = "type", value_name = "URI", default_value = DEFAULT_PREDICATE_TYPE)]
     predicate_type: String,
-    /// The predicate, a JSON object that says what is attested, or @FILE to read it from a file
+    /// The predicate, a JSON object that says what is attested, or @FILE to read it from a file; public for ever
     #[arg(long, value_name = "JSON")]
     predicate: Option<String>,
     /// A description that readers see with the verdict; replaces your or a colleague's earlier caption
@@ -256,14 +257,9 @@ impl Arguments {
 /// Reads `--predicate`: JSON, or the name of a file with or without `@`.
 fn read_predicate(typed: &str) -> Result<Claim, Failure> {
     let typed = typed.trim_start_matches('\u{feff}').trim();
-    predicate_file(typed).map_or_else(|| Ok(Claim::predicate(typed)), Claim::predicate_in)
-}
-
-/// Returns the file that `--predicate` names, unless it is JSON.
-fn predicate_file(typed: &str) -> Option<&Path> {
-    let typed = typed.trim_start_matches('\u{feff}').trim();
     let is_file = !typed.starts_with('{') && Path::new(typed).exists();
-    typed.strip_prefix('@').or(is_file.then_some(typed)).map(Path::new)
+    let file = typed.strip_prefix('@').or(is_file.then_some(typed)).map(Path::new);
+    file.map_or_else(|| Ok(Claim::predicate(typed)), Claim::predicate_in)
 }
 
 /// Warns of a text like `@FILE`, which only `--predicate` reads. Elsewhere it may be someone's handle, so it stays as it is.
@@ -283,7 +279,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     let anchor = signers::read(arguments.policy.as_deref(), arguments.council.as_deref(), None)?;
     output.complain_of(arguments.idle_flags());
 
-    let printer = Printer::new(output, arguments.recursive);
+    let printer = Printer::new(output, arguments.recursive, arguments.private);
     let result = if arguments.print_dsse {
         print_envelopes(context, arguments, &printer, output)
     } else {
@@ -367,10 +363,6 @@ fn submit(
         Batch::of_files(signer, &arguments.files()?, &arguments.claim(context, output)?, &trust, &on_event)?
     };
 
-    let predicate = arguments.predicate.as_deref().filter(|_| !arguments.writes_manifests());
-    if let Some(path) = arguments.dsse.as_deref().or_else(|| predicate.and_then(predicate_file)) {
-        output.complain(&format!("the content of {} becomes public for ever", path.display()));
-    }
     if batch.count() > 1 {
         interruption::watch(batch.pause());
     }

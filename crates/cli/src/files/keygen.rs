@@ -67,11 +67,11 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let made = NewKey { name: name.to_string(), vkey: vkey.to_string(), key: path };
     output.document(&made, || made.vkey.clone());
     if !output.is_json() {
+        // Standard output has only the public key, since it is often redirected to a file.
+        let fingerprint = jurat_log::fingerprint(vkey.key());
         output.complain(&format!(
-            "wrote {}, fingerprint {}; whoever has this file can attest as {name}. That name is public for ever once \
-             the key attests",
-            names::shown(&made.key),
-            jurat_log::fingerprint(vkey.key())
+            "wrote the secret key {}, fingerprint {fingerprint}",
+            names::shown(&made.key)
         ));
     }
     Ok(())

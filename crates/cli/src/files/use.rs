@@ -47,16 +47,15 @@ const CHANGED: &str = "this log is now the default for writing, and the former o
 const OWN_SIGNERS: &str =
     "each log has its own signers, so name those of this one with --key, --attestor or --federation";
 const NODES_WORD: &str =
-    "the network is pinned on the node's word: compare its id or its words with a member's";
+    "The network is pinned on the node's word: compare its id or its words with a member's.";
 const LOSS_ACCEPTED: &str = "forgot the log's earlier checkpoints: repeat the withdrawals and revocations that it has lost, \
     before you attest the lost files again";
-const ASKS: &str =
-    "'jurat verify' asks this node, which so learns the public files that you check; --offline sends nothing";
 
 /// Set or show your defaults: pinned logs, signing key and trusted signers
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat use https://log.example --key ana.key --attestor desk.pub\n\
-    pins the council's history. Then 'jurat attest FILE' and 'jurat verify FILE' need no flags.\n\n\
+    pins the council's history. Then 'jurat attest FILE' and 'jurat verify FILE' need no flags.\n\
+    'jurat verify' asks the node, which so learns the public files that you check; --offline doesn't.\n\n\
     Example: jurat use https://log.other.example --network ID --attestor lab.pub\n\
     pins a second log, which becomes the default for writing. You can verify receipts from both logs,\n\
     and each has its own signers. 'jurat use log.example/council' makes a pinned log the default again.\n\n\
@@ -107,6 +106,8 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
         || key.is_some()
         || policy.is_some()
         || invocation.proxy.is_some();
+    let is_first_contact = arguments.network.is_none() && context.settings().council.is_none();
+    let is_nodes_word = is_first_contact && sources.iter().any(|source| source.to_str().is_some_and(is_url));
     if has_values || *names || *no_names || invocation.is_insecure {
         remember(context, arguments, &path, output)?;
     }
@@ -114,7 +115,11 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
         memory::accept_loss(&Defaults::read_if_present(&path)?.default_pin())?;
         output.complain(LOSS_ACCEPTED);
     }
-    settings::print(&path, &Defaults::with_environment(Defaults::read_if_present(&path)?), output)
+    settings::print(&path, &Defaults::with_environment(Defaults::read_if_present(&path)?), output)?;
+    if is_nodes_word {
+        output.say(NODES_WORD);
+    }
+    Ok(())
 }
 
 /// Changes all the named settings, or none.
@@ -153,9 +158,6 @@ fn remember(context: &Context, arguments: &Arguments, path: &Path, output: Outpu
         text.switch("names", arguments.names);
     }
     let changed = text.parse(path)?;
-    if changed.node.is_some() && known.pins.iter().all(|pin| pin.node != changed.node) {
-        notes.push(ASKS.into());
-    }
     for id in &arguments.federation {
         notes.push(look_up(context, id, changed.node.as_deref())?);
         text.add(List::Federations, &id.to_string())?;
@@ -275,9 +277,6 @@ fn pin(
         None if !is_top_free => {
             text.change_default(None)?;
             Some(format!("{CHANGED}; {OWN_SIGNERS}"))
-        }
-        None if !is_network_named && sources.iter().any(|source| source.url.is_some()) => {
-            Some(NODES_WORD.into())
         }
         None => None,
     };

@@ -76,7 +76,7 @@ impl From<Saved> for Attested {
 }
 
 impl Attested {
-    fn describe(&self) -> String {
+    fn describe(&self, is_private: bool) -> String {
         let mut text = format!(
             "{}  entry {} of {}  cosigned by {}  receipt {}",
             names::shown(&self.file),
@@ -87,6 +87,9 @@ impl Attested {
         );
         if let Some(earlier) = &self.earlier_receipt {
             text += &format!("\n  earlier receipt  {}", names::shown(earlier));
+        }
+        if is_private {
+            text += "\n  private  keep this manifest with its receipt; nobody can make it again";
         }
         text
     }
@@ -115,6 +118,7 @@ fn first_file_in(receipt: &str) -> Option<Digest> {
 pub(super) struct Printer {
     output: Output,
     has_folders: bool,
+    is_private: bool,
     totals: Mutex<Totals>,
     on_hashed: Box<dyn Fn(usize) + Sync>,
     bar: OnceLock<ProgressBar>,
@@ -123,10 +127,11 @@ pub(super) struct Printer {
 }
 
 impl Printer {
-    pub(super) fn new(output: Output, has_folders: bool) -> Self {
+    pub(super) fn new(output: Output, has_folders: bool, is_private: bool) -> Self {
         Self {
             output,
             has_folders,
+            is_private,
             totals: Mutex::default(),
             on_hashed: Box::new(output.hashing()),
             bar: OnceLock::new(),
@@ -226,7 +231,7 @@ impl Printer {
                 let sizes = std::mem::take(&mut saved.other_sizes);
                 for attested in std::iter::once(saved).chain(sizes).map(Attested::from) {
                     if !is_brief || attested.earlier_receipt.is_some() {
-                        self.output.result(&attested, || attested.describe());
+                        self.output.result(&attested, || attested.describe(self.is_private));
                     }
                 }
             }

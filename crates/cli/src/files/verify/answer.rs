@@ -6,6 +6,7 @@ use std::{
 };
 
 use jurat_client::time::rfc3339_seconds;
+use jurat_log::Check;
 use jurat_text::names;
 use jurat_verify::{Author, NotTrusted, Outcome, PLAIN_TYPE, Question, Statement, Verdict, rules::shortened};
 
@@ -71,6 +72,9 @@ fn is_unread(verdict: &Verdict) -> bool {
 /// Describes a verdict: the outcome, the signer, their current words with the date, and what came before.
 pub(super) fn describe(verdict: &Verdict, context: &Circumstances<'_>) -> String {
     let mut text = headline(verdict, context);
+    if matches!(verdict.outcome(), Outcome::Invalid | Outcome::Unchecked) {
+        text += &damaged_receipts(verdict);
+    }
 
     if verdict.outcome() == Outcome::Invalid {
         let paths = verdict.differences().into_iter().map(|(kind, path)| line(kind, &names::shown(path)));
@@ -87,6 +91,14 @@ pub(super) fn describe(verdict: &Verdict, context: &Circumstances<'_>) -> String
         _ => {}
     }
     text.trim_end().into()
+}
+
+/// Names those of a file's several receipts that can't be parsed. A new receipt doesn't replace them.
+fn damaged_receipts(verdict: &Verdict) -> String {
+    let damaged = verdict.checks().filter(|report| report.failed == Some(Check::Receipt.as_str()));
+    let advice =
+        |path| format!("{} (restore it, or delete it if the file was attested again)", names::shown(path));
+    limited(damaged.filter_map(|report| Some(line("damaged", &advice(report.receipt.as_deref()?)))).collect())
 }
 
 /// Names the statements that stand beside the plain one, such as a download's provenance.

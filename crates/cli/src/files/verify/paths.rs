@@ -6,12 +6,11 @@ use indicatif::ProgressBar;
 use jurat_text::names;
 use jurat_verify::{PinnedLog, Selection, Survey};
 
-use super::{Arguments, Trust, pack, printing::Printer};
+use super::{Arguments, Trust, lines::line, pack, printing::Printer};
 use crate::{Failure, shared::output::Output};
 
 /// The limit of checking a folder file by file.
-const INCOMPLETE: &str = "receipts of single files can't show that a folder is complete: a file deleted with its \
-    receipt goes unnoticed. 'jurat attest --manifest' attests a folder as one thing";
+const INCOMPLETE: &str = "files deleted with their receipts (only a manifest can tell)";
 
 pub(super) fn run(trust: &Trust<'_>, output: Output) -> Result<(), Failure> {
     let arguments = trust.arguments;
@@ -69,6 +68,7 @@ pub(super) fn run(trust: &Trust<'_>, output: Output) -> Result<(), Failure> {
         return unopened().map_or(Err(failure), |failure| give_up(&survey, &failure));
     }
 
+    printer.sum_up();
     state_limits(arguments, &survey, output);
     printer.finish()
 }
@@ -107,7 +107,7 @@ fn state_limits(arguments: &Arguments, survey: &Survey, output: Output) {
         output.complain("-r has no effect: none of these is a directory");
     }
     if survey.may_lack_files() {
-        output.complain(INCOMPLETE);
+        output.say(line("not checked", INCOMPLETE).trim_end());
         if arguments.receipts.is_some() && arguments.files.len() > 1 {
             output.complain("with --receipts, a deleted file is noticed only if its folder is named alone");
         }
