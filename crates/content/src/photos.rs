@@ -63,6 +63,7 @@ struct Lists {
     erased: BTreeSet<u64>,
     attestors: BTreeMap<KeyBytes, Attestor>,
     admitted: BTreeSet<FederationId>,
+    withdrawn: Arc<Withdrawn>,
 }
 
 /// A key that a federation has enrolled.
@@ -164,8 +165,8 @@ impl PhotoLists {
     }
 
     /// Returns the statements that the withdrawals so far name.
-    pub fn withdrawn(&self) -> Withdrawn {
-        Withdrawn(self.read().runs.values().flat_map(Run::withdrawn).copied().collect())
+    pub fn withdrawn(&self) -> Arc<Withdrawn> {
+        self.read().withdrawn.clone()
     }
 
     /// Number of rows, including those that are withheld.
@@ -339,6 +340,9 @@ impl Lists {
                 }
                 Standing::Start { .. } => {}
             }
+        }
+        if !part.withdrawn().is_empty() {
+            Arc::make_mut(&mut self.withdrawn).0.extend(part.withdrawn());
         }
         self.runs.entry(number).or_default().append(part);
         self.size = size;

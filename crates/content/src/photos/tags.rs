@@ -133,6 +133,8 @@ impl RunTags {
                 EntryFilter::Governance | EntryFilter::Key(_) => groups[tag] = true,
             }
         }
+        // More ids than tags would rule out few entries.
+        let among = among.filter(|withdrawn| withdrawn.0.len() < 1 << u16::BITS);
         let mut allowed = vec![among.is_none(); 1 << u16::BITS];
         for id in among.iter().flat_map(|withdrawn| &withdrawn.0) {
             allowed[usize::from(self.hash(*id))] = true;

@@ -2,13 +2,9 @@
 
 use std::collections::HashSet;
 
-use jurat_crypto::Digest;
 use jurat_log::{Entry, Subject, WITHDRAWAL_TYPE, key_and_payload, validate_attestation};
 
 use super::tags::statement_id;
-
-/// Maximum number of ids that are kept of one withdrawal, which bounds the memory for an entry. Jurat's own name one.
-const MAX_NAMED: usize = 16;
 
 /// The first bytes of an id. A collision only lists one more statement, as a stranger's withdrawal does.
 pub(super) type ShortId = u64;
@@ -20,18 +16,19 @@ pub(super) fn shortened(id: &[u8; 32]) -> ShortId {
 /// Returns the ids in an entry, if it is a withdrawal. A text search rules out most entries without parsing them.
 pub(super) fn named_by(entry: &[u8]) -> Vec<ShortId> {
     let text = key_and_payload(entry).and_then(|(_, payload)| str::from_utf8(payload).ok());
-    if !text.is_some_and(|text| text.contains(WITHDRAWAL_TYPE)) {
+    // JSON may spell the type with escapes.
+    if !text.is_some_and(|text| text.contains(WITHDRAWAL_TYPE) || text.contains("\\u00")) {
         return Vec::new();
     }
     let Ok(Entry::Attestation(attestation)) = Entry::decode(entry) else { return Vec::new() };
     let withdrawal =
         validate_attestation(&attestation).ok().filter(|it| it.predicate_type() == WITHDRAWAL_TYPE);
     let ids = withdrawal.iter().flat_map(|it| it.subjects()).filter_map(Subject::sha256);
-    ids.take(MAX_NAMED).map(|id: Digest| shortened(id.as_bytes())).collect()
+    ids.map(|id| shortened(id.as_bytes())).collect()
 }
 
 /// The statements that any withdrawal in a log names, whether or not its key has the right to.
-#[derive(Debug)]
+#[derive(Debug, Clone, Default)]
 pub struct Withdrawn(pub(super) HashSet<ShortId>);
 
 impl Withdrawn {

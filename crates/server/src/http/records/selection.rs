@@ -1,6 +1,6 @@
 //! The filters of `GET /records?order=newest`. Tags rule most entries out; words and kinds of statements need the entry itself.
 
-use std::{collections::BTreeMap, ops::Range};
+use std::{collections::BTreeMap, ops::Range, sync::Arc};
 
 use jurat_client::time::parse_rfc3339;
 use jurat_config::Withheld;
@@ -67,7 +67,7 @@ pub(super) struct Selection {
     /// Whether only the placeholders of withheld and erased entries match.
     is_redacted: bool,
     /// The only statements that match, if the withdrawn ones are wanted.
-    withdrawn: Option<Withdrawn>,
+    withdrawn: Option<Arc<Withdrawn>>,
     /// The federation against whose files a finding has to be.
     against: Option<FederationId>,
     words: Words,
@@ -150,7 +150,7 @@ impl Selection {
         let Some(narrowest) = self.groups.first() else { return Ok(Box::new(range.rev())) };
         // Entries without a tag are all candidates, so the page is right even if this fails.
         drop(log.photos.catch_up());
-        Ok(Box::new(log.photos.tags.candidates(narrowest, self.withdrawn.as_ref(), range)))
+        Ok(Box::new(log.photos.tags.candidates(narrowest, self.withdrawn.as_deref(), range)))
     }
 
     /// Returns true if the entry, which is given as the public may see it, meets all conditions but the period.
