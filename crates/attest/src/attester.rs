@@ -13,11 +13,14 @@ use crate::{
     Anchor, Batch, Claim, Council, Digest, Event, Failure, Files, LoggedReceipt, Saved, Signer, Trust,
     Warning,
     batch::Prepared,
-    manifests, naming,
+    event::Reporter,
+    manifests::{self, Written},
+    naming,
     photo::inheritance::Lineage,
     place::{Fresh, Place},
     revision::Reviser,
     standing::{Reader, Repetition, Repetitions, admission::admit_alone},
+    trust::Inquiry,
 };
 
 /// A key and the council that logs its statements. One attester can serve all threads of a server.
@@ -131,6 +134,9 @@ impl Attester {
         let council = if is_routine { self.council.for_routine_call() } else { self.council.for_one_call() };
         let needs = if claim.vouches_in_public() { Reader::needs_about(&attestation) } else { Vec::new() };
         let log = council.check_expecting(Some(&self.signer), &needs)?;
+        if manifest.is_some() {
+            warnings.extend(self.admit_manifest(&Written::of_content(file, *digest, claim), file)?);
+        }
         // An empty log can't be opened, and has no earlier statement.
         if claim.vouches_in_public() && log.had(0) {
             let reader = Reader::about(&council, &attestation);
@@ -181,6 +187,19 @@ impl Attester {
             is_private: claim.is_private(),
             anchor: log.anchor,
         })
+    }
+
+    /// Fails if a manifest would vouch for a withdrawn content, and otherwise returns the warnings about it.
+    fn admit_manifest(&self, manifest: &Written, file: &Path) -> Result<Vec<Warning>, Failure> {
+        let (sender, warnings) = mpsc::channel();
+        let on_event = |event| {
+            if let Event::Warning(warning) = event {
+                let _ = sender.send(warning);
+            }
+        };
+        let inquiry = Inquiry::new(self.signer.vkey()?, Some(&Trust::new(&self.council)));
+        let overruled = manifest.admit(file, &inquiry, &Reporter::new(&on_event))?;
+        Ok(warnings.try_iter().chain(overruled.into_iter().flatten()).collect())
     }
 }
 

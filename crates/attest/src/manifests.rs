@@ -139,7 +139,6 @@ impl Writer<'_> {
             earlier,
             is_new,
             is_private: self.claim.is_private(),
-            is_further: is_new && known.iter().any(|other| other.subjects() != manifest.subjects),
             is_routine: self.claim.is_routine,
             vouches_again: self.claim.vouches_again,
         };

@@ -70,6 +70,8 @@ pub(crate) struct Inquiry {
     shortness: OnceLock<Failure>,
     /// The author's withdrawn files, which all manifests of a batch share. It is `None` if no node lists them.
     listing: OnceLock<Result<Option<Listing>, Failure>>,
+    /// The standing of all files in that list.
+    listed_retractions: OnceLock<Result<BTreeMap<Digest, Retraction>, Failure>>,
     remarks: AtomicUsize,
 }
 
@@ -84,6 +86,7 @@ impl Inquiry {
             unanswered: OnceLock::new(),
             shortness: OnceLock::new(),
             listing: OnceLock::new(),
+            listed_retractions: OnceLock::new(),
             remarks: AtomicUsize::new(0),
         }
     }
@@ -164,12 +167,21 @@ impl Inquiry {
         contents: &BTreeSet<Digest>,
         is_private: bool,
     ) -> Result<Option<BTreeMap<Digest, Retraction>>, Failure> {
+        if contents.is_empty() {
+            return Ok(Some(BTreeMap::new()));
+        }
         let Some(listing) = self.listing.get_or_init(|| self.list()).as_ref().map_err(Failure::clone)? else {
             return Ok(None);
         };
-        let mut found = listing.hidden(contents);
-        found.extend(self.retractions(&listing.questions(contents, is_private))?);
-        found.retain(|content, _| contents.contains(content));
+        let mut found = listing.erased(contents);
+        if is_private {
+            // A node chooses its list, so any question that depends on the contents would tell it which they are.
+            let all = self.listed_retractions.get_or_init(|| self.retractions(&listing.withdrawn));
+            let all = all.as_ref().map_err(Failure::clone)?;
+            found.extend(contents.iter().filter_map(|content| Some((*content, all.get(content)?.clone()))));
+        } else {
+            found.extend(self.retractions(&listing.withdrawn.intersection(contents).copied().collect())?);
+        }
         Ok(Some(found))
     }
 

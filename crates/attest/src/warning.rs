@@ -195,9 +195,6 @@ pub enum Warning {
         evidence: Vec<PathBuf>,
     },
 
-    /// This manifest was written beside others of different content.
-    #[error("the earlier manifests stay; readers of this content need the new one, {}, and its receipt", shown(.0))]
-    FurtherManifest(PathBuf),
     /// A folder has a file with this name, which Windows can't store.
     #[error("Windows can't store a name like {}, so a copy there won't verify", shown(.0))]
     UnfitForWindows(PathBuf),
@@ -242,7 +239,7 @@ pub enum Warning {
     /// A file has no plain statement, so the statement in its only receipt is withdrawn.
     #[error("found no plain statement, so this withdraws the file's only receipt, {}", shown(.0))]
     OnlyReceipt(PathBuf),
-    /// The statement at this place in the log names several files, and is withdrawn for all of them.
+    /// The statement at this place in the log names several files that are not sizes of a photo, and is withdrawn for all.
     #[error("entry {0} names other files too, and its withdrawal covers them all")]
     SeveralFiles(u64),
     /// The file with this digest was a size of the photo in a withdrawn statement, and has another one that stands.

@@ -2,17 +2,24 @@
 
 use data_encoding::BASE64;
 use jurat_attest::Digest;
-use jurat_log::{Attestation, Entry};
+use jurat_log::{Attestation, Entry, LeafIndex, Redaction, Tombstone, redaction::Cause};
 
 use super::{Conduct, FOUNDER, Front, Scene};
 
 const LIST: &str = "kind=withdrawn";
 
 impl Scene {
+    /// Signs a statement without logging it.
+    fn entry_of(&self, what: &str) -> Vec<u8> {
+        let envelope = self.run("desk", &format!("attest {what} --print-dsse"));
+        Entry::Attestation(Attestation::from_envelope(envelope.success().stdout.trim().as_bytes()).unwrap())
+            .encode()
+    }
+
     /// Starts a front that lists these entries as the withdrawn statements.
     fn listing(&self, entries: &[Vec<u8>]) -> Front {
         let records: Vec<_> = entries.iter().map(|entry| BASE64.encode(entry)).collect();
-        let page = serde_json::json!({"log_size": 4, "start": 3, "records": records});
+        let page = serde_json::json!({"log_size": 99, "start": 3, "records": records});
         Front::start(self.http(FOUNDER), Conduct::Responding(LIST, format!("200 -\r\n\r\n{page}").leak()))
     }
 }
@@ -39,24 +46,42 @@ fn a_second_node_shows_the_withdrawn_copy_that_the_first_hides() {
 }
 
 #[test]
-fn a_forged_list_confirms_no_guess_about_a_private_file() {
+fn a_forged_list_confirms_no_guess_about_a_file() {
     let scene = Scene::new();
     let files = ["secret", "second", "third"];
     for file in files {
         scene.write(file, file);
     }
     scene.run("desk", "keygen --name desk.example -o node.key").success();
-    let signed_by = |key: &str| {
-        let envelope = scene.run("desk", &format!("attest secret --key {key} --print-dsse"));
-        Entry::Attestation(Attestation::from_envelope(envelope.success().stdout.trim().as_bytes()).unwrap())
-            .encode()
-    };
+    let signed_by = |key: &str| scene.entry_of(&format!("secret --key {key}"));
     // The signature follows the entry's kind, and the key with its name and type.
     let mut unsigned = signed_by("desk.key");
     unsigned[3 + "desk.example".len() + 33] ^= 1;
+    let tombstone = Tombstone::of(LeafIndex::new(1).unwrap(), &signed_by("desk.key")).unwrap();
+    let placeholder = Redaction { tombstone, cause: Cause::Withheld("order".into()) }.encode();
 
-    let front = scene.listing(&[signed_by("node.key"), unsigned]);
-    scene.pin("writer", &[&front.url]);
-    scene.run("writer", &format!("attest --private {}", files.join(" "))).success();
-    assert_eq!((front.count(LIST), front.count(&Digest::of(b"secret").to_string())), (1, 0));
+    for mode in ["--manifest -o public/", "--private"] {
+        let front = scene.listing(&[signed_by("node.key"), unsigned.clone(), placeholder.clone()]);
+        scene.pin("writer", &[&front.url]);
+        scene.run("writer", &format!("attest {mode} {}", files.join(" "))).success();
+        assert_eq!((front.count(LIST), front.count(&Digest::of(b"secret").to_string())), (1, 0));
+    }
+}
+
+#[test]
+fn the_questions_for_a_private_manifest_are_the_same_whatever_it_has() {
+    let scene = Scene::new();
+    scene.run("desk", "withdraw kept --reason draft").success();
+    scene.run("desk", "attest kept --vouch-again").success();
+    scene.write("twin", "kept");
+    scene.write("other", "other");
+
+    // The first has its receipts beside it.
+    for file in ["kept", "twin", "other"] {
+        let front = Front::start(scene.http(FOUNDER), Conduct::Honest);
+        scene.pin("writer", &[&front.url]);
+        scene.run("writer", &format!("attest --private {file}")).success();
+        let [kept, early] = ["kept", "early"].map(|it| front.count(&Digest::of(it.as_bytes()).to_string()));
+        assert_eq!((kept, early), (1, 1), "{file}: {:?}", front.questions());
+    }
 }

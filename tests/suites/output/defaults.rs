@@ -470,24 +470,22 @@ fn a_manifest_revives_no_copy_without_a_receipt_and_names_no_unreleased_file_to_
     let attest = |job: &str| solo.run(&format!("attest {job} --key ana.key --node {} --json", relay.url));
     let was_asked =
         |file: &str| relay.asked().concat().contains(&jurat_crypto::Digest::of(file.as_bytes()).to_string());
-    solo.files("bad withheld returned standing strangers other");
-    solo.attest("bad withheld returned standing other").success();
-    solo.withdraw("bad withheld returned other").success();
+    solo.files("bad returned standing strangers other");
+    solo.attest("bad returned standing other").success();
+    solo.withdraw("bad returned other").success();
     solo.attest("returned --vouch-again").success();
-    let found = solo.run("find withheld --node {node} --json").json_lines();
-    solo.run(&format!("log withhold council/node-1 {} --reason order", found[0]["index"])).success();
     solo.run("keygen --name eve").success();
     solo.run("attest strangers --key eve.key --node {node}").success();
     solo.run("withdraw strangers --reason no --key eve.key --node {node}").success();
 
     for (dir, mode) in [("public", "--manifest"), ("private", "--private")] {
-        for file in ["bad", "withheld", "returned", "standing", "strangers", "unreleased"] {
+        for file in ["bad", "returned", "standing", "strangers", "unreleased"] {
             solo.write(&format!("{dir}/{file}"), file);
         }
         let size = solo.size();
-        let expected = ["bad", "withheld"].map(|file| format!("withdrawn {dir}/{file}"));
-        assert_eq!(refused(&attest(&format!("{mode} {dir}"))), expected);
-        assert_eq!(refused(&attest(&format!("{mode} {dir}/bad"))), expected[..1]);
+        for what in [dir.to_owned(), format!("{dir}/bad")] {
+            assert_eq!(refused(&attest(&format!("{mode} {what}"))), [format!("withdrawn {dir}/bad")]);
+        }
         assert_says(&attest(&format!("{mode} {dir} --routine")), 0, "bad stays withdrawn (\"staged\")");
         assert_eq!(solo.size(), size);
         assert_eq!(was_asked("other"), dir == "private", "the other withdrawn files hide which one it has");
@@ -496,7 +494,7 @@ fn a_manifest_revives_no_copy_without_a_receipt_and_names_no_unreleased_file_to_
         solo.files(&format!("{dir}/more"));
         attest(&format!("{mode} {dir}")).success();
     }
-    for file in ["standing", "strangers", "unreleased", "withheld", "public/more"] {
+    for file in ["standing", "strangers", "unreleased", "public/more"] {
         assert!(!was_asked(file), "{file}");
     }
 
@@ -504,6 +502,26 @@ fn a_manifest_revives_no_copy_without_a_receipt_and_names_no_unreleased_file_to_
     solo.withdraw("standing").success();
     solo.files("public/last");
     assert_eq!(refused(&attest("--manifest public")), ["withdrawn public/standing"]);
+}
+
+#[test]
+fn neither_a_withheld_withdrawal_nor_a_strangers_later_receipt_lets_a_manifest_revive_a_file() {
+    let solo = Solo::start();
+    solo.files("hidden copied");
+    solo.attest("hidden copied").success();
+    solo.withdraw("hidden").success();
+    solo.run("log withhold council/node-1 2 --reason order").success();
+    solo.write("bare/hidden", "hidden");
+    for job in ["--manifest hidden", "--manifest bare", "--private bare"] {
+        assert_says(&solo.attest(job), 1, "entry 2 is withheld");
+    }
+    solo.run("log withhold council/node-1 2 --undo").success();
+
+    solo.withdraw("copied").success();
+    solo.write("theirs/copied", "copied");
+    solo.run("keygen --name eve").success();
+    solo.run("attest theirs/copied --key eve.key --node {node}").success();
+    assert_eq!(refused(&solo.attest("--private theirs/copied")), ["withdrawn theirs/copied"]);
 }
 
 #[test]
@@ -535,6 +553,15 @@ fn everyday_commands_that_succeed_print_no_warning() {
         "pack report -o evidence.zip",
         "verify --pack evidence.zip",
         "withdraw report --reason staged",
+    ] {
+        assert_eq!(run(command).success().stderr, "", "{command}");
+    }
+    solo.files("site/c");
+    solo.write("small.png", Drawing::new(1, 96, 64).png());
+    for command in [
+        "attest --manifest site",
+        "attest --photo harbour.png --rendition small.png",
+        "withdraw small.png --reason staged",
     ] {
         assert_eq!(run(command).success().stderr, "", "{command}");
     }

@@ -85,6 +85,13 @@ fn a_manifest_leaves_what_a_colleague_has_taken_back_although_no_receipt_is_at_h
     desk.write("size/copy", fs::read(desk.at("harbour-s.png")).unwrap());
     desk.refuses("attest --manifest size --key night.key", 1, "copy stays withdrawn (\"staged\")");
 
+    let (night, content) = (desk.attester_with("night.key"), fs::read(desk.at("harbour.png")).unwrap());
+    for claim in [Claim::plain().private(), Claim::plain().in_manifest()] {
+        assert!(matches!(night.attest_bytes("copy", &content, &claim), Err(Failure::Withdrawn(_))));
+    }
+    let again = night.attest_bytes("copy", &content, &Claim::plain().private().vouch_again()).unwrap();
+    assert!(matches!(again.warnings[..], [jurat_attest::Warning::VouchesAgain { .. }]), "{again:?}");
+
     desk.write("letter", "letter");
     let index = desk.size();
     desk.run("attest letter --caption name --key day.key").success();

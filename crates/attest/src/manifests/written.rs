@@ -8,7 +8,7 @@ use std::{
 };
 
 use crate::{
-    Digest, Event, Failure, Flaw, Warning,
+    Claim, Digest, Event, Failure, Flaw, Warning,
     changes::Entry,
     event::Reporter,
     standing::{
@@ -23,7 +23,7 @@ use crate::{
 const NO_LIST: &str = "no node lists withdrawn statements; name one of this version";
 
 /// A manifest that is on the disk, and not yet signed.
-#[expect(clippy::struct_excessive_bools, reason = "three facts and two options, all independent")]
+#[expect(clippy::struct_excessive_bools, reason = "two facts and two options, all independent")]
 pub(crate) struct Written {
     /// The file or folder that it describes.
     pub(super) root: PathBuf,
@@ -36,8 +36,6 @@ pub(crate) struct Written {
     pub(super) is_new: bool,
     /// True if no request may tell the node which files it has.
     pub(super) is_private: bool,
-    /// True if it lies beside manifests of other content.
-    pub(super) is_further: bool,
     pub(super) is_routine: bool,
     pub(super) vouches_again: bool,
 }
@@ -66,6 +64,28 @@ impl Vouched {
 }
 
 impl Written {
+    /// Describes the manifest of one content, which is only in memory.
+    pub(crate) fn of_content(file: &Path, digest: Digest, claim: &Claim) -> Self {
+        let is_private = claim.is_private();
+        let only = Vouched {
+            path: file.into(),
+            digest,
+            entries: Vec::new(),
+            listed_by: None,
+            is_unnamed: is_private,
+        };
+        Self {
+            root: file.into(),
+            changed: Vec::new(),
+            vouched: vec![only],
+            earlier: Vec::new(),
+            is_new: false,
+            is_private,
+            is_routine: false,
+            vouches_again: claim.vouches_again,
+        }
+    }
+
     /// Returns the withdrawals that the manifest at a path overrules, or `None` if a routine run skips it.
     pub(crate) fn admit(
         &self,
@@ -75,7 +95,6 @@ impl Written {
     ) -> Result<Option<Vec<Warning>>, Failure> {
         let mut obstacles = self.obstacles(inquiry, reporter).inspect_err(|_| self.discard(path))?;
         if obstacles.is_empty() || self.vouches_again {
-            reporter.warn_of(self.is_further.then(|| Warning::FurtherManifest(path.into())));
             return Ok(Some(obstacles.into_iter().map(|(_, it)| it.overruled()).collect()));
         }
 
@@ -108,24 +127,25 @@ impl Written {
         let mut contents: BTreeSet<_> = named.iter().map(|it| it.digest).collect();
         contents.extend(self.earlier.iter().map(|(_, content)| *content));
         let mut found = inquiry.retractions(&contents)?;
+
+        // A private manifest's listed files are asked about together, so they go before the reading picks out its own.
+        let unasked = unreceipted.iter().chain(&unnamed).map(|it| it.digest);
+        let unasked: BTreeSet<_> = unasked.filter(|it| !contents.contains(it)).collect();
+        let listed = inquiry.retractions_by_listing(&unasked, self.is_private)?.unwrap_or_else(|| {
+            reporter.warn(Warning::NotChecked { files: vec![self.root.clone()], reason: NO_LIST.into() });
+            BTreeMap::new()
+        });
         if let Some((start, _)) = unnamed.iter().filter_map(|it| it.first()).min() {
             found.extend(
                 inquiry.retractions_by_reading(&unnamed.iter().map(|it| it.digest).collect(), start)?,
             );
         }
 
-        // A copy has the standing of the file whose receipt is at hand.
-        let mut unknown: BTreeSet<_> = unreceipted.iter().map(|it| it.digest).collect();
-        for known in &public {
-            unknown.remove(&known.digest);
-        }
-        if !unknown.is_empty() {
-            match inquiry.retractions_by_listing(&unknown, self.is_private)? {
-                Some(listed) => found.extend(listed),
-                None => reporter
-                    .warn(Warning::NotChecked { files: vec![self.root.clone()], reason: NO_LIST.into() }),
-            }
-        }
+        // The reading begins at a receipt, and so misses the withdrawal of an earlier statement.
+        let with_receipts: BTreeSet<_> = public.iter().map(|it| it.digest).collect();
+        found.extend(listed.into_iter().filter(|(content, retraction)| {
+            matches!(retraction, Retraction::Withdrawn { .. }) || !with_receipts.contains(content)
+        }));
         Ok(found)
     }
 

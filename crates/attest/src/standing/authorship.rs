@@ -262,7 +262,7 @@ impl NodeLog {
     }
 
     /// Returns false if no later attempt would learn whose a key is, as at a follower of a log without records of keys.
-    pub(super) fn may_know_keys(&self) -> bool {
+    fn may_know_keys(&self) -> bool {
         let route = || format!("api/v1/registry/keys/{}", Digest::of(b""));
         self.has_missed_records() || *self.serves_keys.get_or_init(|| gaps::serves(&*self.source, &route()))
     }

@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jurat_verify::rules::Need;
 
-use super::{NodeAnswer, NodeLog, suspects::Suspects};
+use super::{NodeAnswer, NodeLog, authorship::AuthoredStatus, suspects::Suspects};
 use crate::{Digest, Failure, Vkey};
 
 /// The reason why a content may not be vouched for.
+#[derive(Clone)]
 pub(crate) enum Retraction {
     /// The author has withdrawn it, last in the entry `by`.
     Withdrawn { by: u64, reason: Option<String> },
@@ -50,10 +51,13 @@ impl NodeLog {
                     }
                 } else if let Some(outage) = &authorship.gaps.outage {
                     return Err(outage.clone());
+                } else if let Some(entry) = authorship.gaps.hidden.last()
+                    && authorship.all.iter().all(|it| it.state != AuthoredStatus::Stands)
+                {
+                    // A statement is not proven to stand while its withdrawal may be withheld.
+                    Retraction::Hidden { index: entry.index, is_erased: entry.is_erased }
                 } else if authorship.standing().next().is_some() {
                     continue;
-                } else if let Some(entry) = authorship.gaps.hidden.last() {
-                    Retraction::Hidden { index: entry.index, is_erased: entry.is_erased }
                 } else {
                     let Some(gap) = authorship.gaps.reason else { continue };
                     Retraction::Unknown(gap)

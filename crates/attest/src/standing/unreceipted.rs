@@ -1,8 +1,10 @@
 //! The standing of a manifest's files that have no receipt at hand. They may be unreleased, so no request may name them.
 //!
 //! The nodes list the author's withdrawn statements instead. Nothing proves such a list complete, so all of them count.
+//! A node could test a guess at a file if it got a question or a refusal for an entry that it has made up. So an entry
+//! counts only with the author's signature, or with the council's decision to erase it.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 
 use data_encoding::{BASE64, HEXLOWER};
 use jurat_api::{Stretch, url::escape};
@@ -12,46 +14,35 @@ use jurat_os::threads::in_parallel;
 use jurat_verify::source::Node;
 
 use super::{NodeLog, contents::Retraction, digests_in, gaps::is_not_served};
-use crate::{Digest, Failure, Vkey};
+use crate::{Digest, Failure, FederationId, Vkey};
 
 /// Maximum number of records that a node sends at once.
 const PAGE_RECORDS: u64 = 1024;
 
-/// The files that an author may have taken back, on the word of some nodes.
+/// The files that an author may have taken back.
 #[derive(Default)]
 pub(crate) struct Listing {
     /// The files in the author's statements that any withdrawal names. They are public, so a node may be asked about them.
-    withdrawn: BTreeSet<Digest>,
-    /// The author's last erased or withheld entry, by its file's key in the subject map, and whether it is erased.
-    hidden: HashMap<Digest, (u64, bool)>,
+    pub(crate) withdrawn: BTreeSet<Digest>,
+    /// The keys in the subject map of the files in the author's erased entries, each with the index of its entry.
+    erased: BTreeSet<(Digest, u64)>,
 }
 
 impl Listing {
     pub(crate) fn join(mut self, other: Self) -> Self {
         self.withdrawn.extend(other.withdrawn);
-        for (key, entry) in other.hidden {
-            self.hide(key, entry);
-        }
+        self.erased.extend(other.erased);
         self
     }
 
-    fn hide(&mut self, key: Digest, entry: (u64, bool)) {
-        self.hidden.entry(key).and_modify(|last| *last = entry.max(*last)).or_insert(entry);
-    }
-
-    /// Returns the files to ask about. For a private manifest these are all or none, so the node doesn't learn which it has.
-    pub(crate) fn questions(&self, contents: &BTreeSet<Digest>, is_private: bool) -> BTreeSet<Digest> {
-        let listed: BTreeSet<_> = self.withdrawn.intersection(contents).copied().collect();
-        if is_private && !listed.is_empty() { self.withdrawn.clone() } else { listed }
-    }
-
-    /// Returns the contents with a hidden entry. They get no question, since a node could forge a placeholder to test a guess.
-    pub(crate) fn hidden(&self, contents: &BTreeSet<Digest>) -> BTreeMap<Digest, Retraction> {
+    /// Returns the contents about which an entry is erased. A question would reveal which, since the log has only their keys.
+    pub(crate) fn erased(&self, contents: &BTreeSet<Digest>) -> BTreeMap<Digest, Retraction> {
         let retraction = |content: &Digest| {
-            let &(index, is_erased) = self.hidden.get(&Tombstone::key_of(content))?;
-            Some((*content, Retraction::Hidden { index, is_erased }))
+            let key = Tombstone::key_of(content);
+            let &(_, index) = self.erased.range((key, 0)..=(key, u64::MAX)).next_back()?;
+            Some((*content, Retraction::Hidden { index, is_erased: true }))
         };
-        contents.iter().filter_map(retraction).collect()
+        contents.iter().filter(|_| !self.erased.is_empty()).filter_map(retraction).collect()
     }
 }
 
@@ -62,7 +53,8 @@ impl NodeLog {
             self.check_age()?;
         }
         self.lookup.lag().map_or(Ok(()), Err)?;
-        let entries = match self.entries_in_doubt(signer) {
+        let federation = self.proven_federation(signer.key());
+        let entries = match self.entries_in_doubt(signer, federation.as_ref()) {
             // A node of an earlier release doesn't know the filter.
             Err(failure)
                 if is_not_served(&failure) || failure.refusal().is_some_and(|it| it.status() == 400) =>
@@ -72,35 +64,42 @@ impl NodeLog {
             entries => entries?,
         };
 
-        // A forged statement would get a node the answer to its guess, so only the author's signature counts.
-        let is_authors =
-            |key: &VerifyingKey| Ok::<_, Failure>(key == signer.key() || self.are_colleagues(signer, key)?);
+        let is_authors = |key: &VerifyingKey| {
+            key == signer.key() || (federation.is_some() && self.proven_federation(key) == federation)
+        };
         let (mut listing, mut keys) = (Listing::default(), KeyCache::new());
         for entry in entries {
-            if let Some(redaction) = Redaction::decode(&entry) {
-                let Redaction { tombstone, .. } = &redaction;
-                if VerifyingKey::from_bytes(tombstone.signer).map_or(Ok(false), |key| is_authors(&key))? {
-                    for key in tombstone.keys() {
-                        listing.hide(*key, (tombstone.index.value(), redaction.decision().is_some()));
-                    }
-                }
+            if let Some(claimed) = Redaction::decode(&entry).filter(|it| it.decision().is_some())
+                && let Some(proven) = self.lookup.redaction(claimed.tombstone.index.value())?
+                && proven.decision().is_some()
+                && VerifyingKey::from_bytes(proven.tombstone.signer).is_ok_and(|key| is_authors(&key))
+            {
+                let index = proven.tombstone.index.value();
+                listing.erased.extend(proven.tombstone.keys().iter().map(|key| (*key, index)));
             } else if let Ok(Entry::Attestation(statement)) = Entry::decode_with(&entry, &mut keys)
-                && is_authors(statement.attestor().key())?
+                && is_authors(statement.attestor().key())
                 && statement.verify_signature().is_ok()
             {
                 listing.withdrawn.extend(digests_in(&statement));
             }
         }
+        if self.lookup.has_missed_records() {
+            return Err(Failure::Incomplete("the node has failed to prove whose a key is".into()));
+        }
         Ok(Some(listing))
     }
 
-    /// Returns the withdrawn statements of a key's author, and the placeholders of its hidden ones.
-    fn entries_in_doubt(&self, signer: &Vkey) -> Result<Vec<Vec<u8>>, Failure> {
-        let federation = match self.federation_of(signer) {
-            Err(failure) if self.may_know_keys() => return Err(failure),
-            // A log without a registry has no colleagues.
-            federation => federation.ok().flatten(),
-        };
+    fn proven_federation(&self, key: &VerifyingKey) -> Option<FederationId> {
+        let standing = self.lookup.standing(key, self.lookup.size(), None).filter(|it| it.proven)?;
+        standing.shown.federation.map(|federation| federation.id)
+    }
+
+    /// Returns the withdrawn statements of a key and a federation, and the placeholders of their hidden ones.
+    fn entries_in_doubt(
+        &self,
+        signer: &Vkey,
+        federation: Option<&FederationId>,
+    ) -> Result<Vec<Vec<u8>>, Failure> {
         let colleagues = federation.map_or_default(|id| format!("&federation={}", escape(&id.to_string())));
         let author = format!("key={}{colleagues}", HEXLOWER.encode(signer.key().as_bytes()));
 
@@ -121,8 +120,10 @@ fn records(node: &Node, filter: &str, size: u64) -> Result<Vec<Vec<u8>>, Failure
             node.get(&format!("/records?order=newest&start={start}&count={PAGE_RECORDS}&{filter}"))?;
         entries.extend(page.records.iter().filter_map(|record| BASE64.decode(record.as_bytes()).ok()));
         next = page.newest.and_then(|newest| newest.next);
-        if next >= Some(start) || entries.len() as u64 > size {
-            return Err(Failure::BadResponse("the node's list of withdrawn statements does not end".into()));
+        if page.log_size < size || next >= Some(start) || entries.len() as u64 > size {
+            return Err(Failure::Incomplete(
+                "the node's list of withdrawn statements is behind, or doesn't end".into(),
+            ));
         }
     }
     Ok(entries)

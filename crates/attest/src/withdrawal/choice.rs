@@ -402,8 +402,10 @@ impl Chooser<'_> {
             warnings.push(Warning::AlreadyWithdrawn);
         }
 
-        let has_several =
-            |found: &&Found| Plain::of(&found.attestation).is_some_and(|it| it.digests.len() > 1);
+        let has_several = |Found { attestation, .. }: &&Found| {
+            Plain::of(attestation).is_some_and(|it| it.digests.len() > 1)
+                && PhotoStatement::parse(attestation.payload()).is_none()
+        };
         warnings.extend(standing.iter().filter(has_several).map(|found| Warning::SeveralFiles(found.index)));
         Choice { statements: standing, warnings, ..choice }
     }
