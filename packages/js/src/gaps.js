@@ -17,7 +17,7 @@ import { ONLY_A_COPY } from "./withdrawal.js";
 /** @typedef {Redacted & { onlySharesSize: boolean }} Hidden A size that stands in another photo is trusted anyway. */
 
 /** Statuses with which a server says that it doesn't serve a route at all. */
-const NOT_SERVED = [401, 403, 404, 405, 410, 501];
+export const NOT_SERVED = [401, 403, 404, 405, 410, 501];
 /** Every look-up needs these routes. The requests name no file. */
 const ROUTES = [`api/v1/subjects/${NO_SUBJECT}/proof`, `api/v1/attestations?subject=${NO_SUBJECT}&limit=1`];
 

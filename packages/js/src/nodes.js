@@ -195,6 +195,24 @@ export class Nodes {
     return best.result;
   }
 
+  /**
+   * Like `ask`, for an answer that nothing proves complete. Returns those of all nodes that have shown the target.
+   * @template T
+   * @param {(lookup: Lookup) => Promise<T>} question
+   */
+  async gather(question) {
+    /** @type {Map<string, T>} */
+    const answers = new Map();
+    const asked = new Set();
+    /** @param {Lookup} lookup */
+    async function collect(lookup) {
+      asked.add(lookup.source.url);
+      answers.set(lookup.source.url, await question(lookup));
+    }
+    await this.ask(collect, () => ({ ...FINAL, isProven: this.current.every((url) => asked.has(url)) }));
+    return [...answers.values()];
+  }
+
   /** Saves the next questions their requests. They report any failure themselves. @param {Want[]} wants */
   async prefetch(wants) {
     if (wants.length === 0) return;

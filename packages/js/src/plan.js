@@ -25,6 +25,7 @@ import { parseAttestation, withdrawalSubject } from "./statement.js";
 import { confirmationOf, submit } from "./submission.js";
 import { lastingDoubt, refuseUndecided, undecidedAgainst } from "./undecided.js";
 import { WITHDRAWAL_TYPE } from "./withdrawal.js";
+import { refuseListed } from "./withdrawn-files.js";
 
 /** @import { Known } from "./account.js" */
 /** @import { Desk, Past } from "./desk.js" */
@@ -91,11 +92,15 @@ export async function planFor(candidate, intent, writer) {
     refuseRevival([past], [], desk);
     refuseGap(past);
   }
-  for (const { message } of beside.notices) warn(message);
+  const notices = [
+    ...beside.notices,
+    ...(beside.isPublished || options.vouchAgain ? [] : await refuseListed(sha256, desk)),
+  ];
+  for (const { message } of notices) warn(message);
   const digest = { sha256: hex(hash(utf8(manifest))) };
   const submission = writer.sign([{ digest }], MANIFEST_TYPE, {});
   // The salt makes the statement a new one.
-  return { candidate, ...digest, submission, notices: [...beside.notices], status: "stands" };
+  return { candidate, ...digest, submission, notices, status: "stands" };
 }
 
 /** @param {Candidate} candidate @param {Intent} intent @param {Writer} writer @param {Desk} desk @returns {Promise<Plan>} */

@@ -25,7 +25,8 @@ import {
 import { attestFile, attestFiles, saveReceipt } from "../src/node.js";
 import { subjectsIn } from "../src/photo.js";
 import { readReceipt } from "../src/receipt.js";
-import { parseAttestation } from "../src/statement.js";
+import { entryOf, parseAttestation } from "../src/statement.js";
+import { Writer } from "../src/writer.js";
 import { Log, skip } from "./log.js";
 
 const subjectsOf = ({ receipt }) => subjectsIn(parseAttestation(readReceipt(Buffer.from(receipt)).extra));
@@ -150,6 +151,34 @@ describe("a writer's defaults", { skip }, () => {
     const again = await signFile("gone", { vouchAgain: true });
     assert.equal(again.status, "stands");
     assert.equal((await signFile("gone", { routine: true })).verdict.index, again.verdict.index);
+  });
+
+  test("a private statement revives no colleague's file without a receipt, although the first node hides it", async (t) => {
+    await sign("recalled", {}, night);
+    await retract("recalled", night);
+    const hiding = await log.proxy(t, /kind=withdrawn/, () => JSON.stringify({ records: [], log_size: 9999 }));
+    for (const nodes of [log.url, [hiding, log.url]]) {
+      await assert.rejects(attest("recalled", desk, nodes, log.anchor, { private: true }), { check: "withdrawn" });
+    }
+    assert.deepEqual((await sign("recalled", { private: true, vouchAgain: true })).notices, []);
+    const old = await log.proxy(t, /kind=withdrawn/, () => 400);
+    const { notices } = await attest("recalled", desk, old, log.anchor, { private: true });
+    assert.equal(notices[0].kind, "not-checked");
+  });
+
+  test("a forged list of withdrawn statements confirms no guess about a private file", async (t) => {
+    const subjects = [{ digest: { sha256: await digest("guessed") } }];
+    const signedBy = (key) => parseAttestation(Buffer.from(new Writer(key).sign(subjects, "urn:plain", {}).envelope));
+    const forged = [signedBy(generateKey("desk")), { ...signedBy(desk), signature: new Uint8Array(64) }];
+    const records = forged.map((one) => Buffer.from(entryOf(one)).toString("base64"));
+    const requests = [];
+    const node = await log.proxy(t, /./, (body, { url }) => {
+      requests.push(url);
+      return url.includes("kind=withdrawn") ? JSON.stringify({ records, log_size: 9999 }) : body;
+    });
+    await attest("guessed", desk, node, log.anchor, { private: true });
+    assert.match(String(requests), /kind=withdrawn/);
+    assert.ok(!String(requests).includes(subjects[0].digest.sha256));
   });
 
   test("a file whose manifest is withdrawn is revived only on request", async () => {

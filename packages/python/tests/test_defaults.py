@@ -1,7 +1,9 @@
 """A writer publishes, revives and signs away nothing unless it is told to."""
 
+import base64
 import hashlib
 import io
+import json
 import os
 import pickle
 import time
@@ -13,7 +15,8 @@ import jurat
 from jurat._manifest import parse_manifest
 from jurat._photo import subjects_in
 from jurat._receipt import read_receipt
-from jurat._statement import parse_attestation
+from jurat._statement import _entry, parse_attestation
+from jurat._writer import sign
 from real_log import Log
 
 PHOTO = jurat.Photo("5a" * 32, 3000, 2000)
@@ -131,6 +134,31 @@ class Defaults(unittest.TestCase):
         again = self.sign(path, vouch_again=True)
         self.assertEqual(again.status, "stands")
         self.assertEqual(self.sign(path, routine=True).verdict.index, again.verdict.index)
+
+    def test_a_private_statement_revives_no_colleagues_file_without_a_receipt_although_the_first_node_hides_it(self):
+        def sign(nodes):
+            return jurat.attest(b"recalled", self.desk, nodes, self.log.anchor, private=True)
+
+        self.sign(b"recalled", self.night)
+        self.retract(b"recalled", self.night)
+        hiding = self.log.proxy("kind=withdrawn", lambda _: b'{"records": [], "log_size": 9999}')
+        for nodes in self.log.url, [hiding, self.log.url]:
+            self.refusal("withdrawn", sign, nodes)
+        self.assertEqual(self.sign(b"recalled", private=True, vouch_again=True).notices, ())
+        self.assertEqual(sign(self.log.proxy("kind=withdrawn", lambda _: 400)).notices[0].kind, "not-checked")
+
+    def test_a_forged_list_of_withdrawn_statements_confirms_no_guess_about_a_private_file(self):
+        def entry_by(key, signature=None):
+            envelope = sign(hashlib.sha256(b"guessed").hexdigest(), None, key, "urn:plain", {}).envelope
+            signed = parse_attestation(envelope)
+            return _entry(signed.attestor, signature or signed.signature, signed.payload_type, signed.payload)
+
+        forged = [entry_by(jurat.generate_key("desk")), entry_by(self.desk, bytes(64))]
+        page = json.dumps({"records": [base64.b64encode(entry).decode() for entry in forged], "log_size": 9999})
+        asked = []
+        node = self.log.proxy("kind=withdrawn", lambda body: asked.append(body) or page.encode())
+        self.assertEqual(jurat.attest(b"guessed", self.desk, node, self.log.anchor, private=True).status, "stands")
+        self.assertEqual(len(asked), 1)
 
     def test_a_file_whose_manifest_is_withdrawn_is_revived_only_on_request(self):
         path = self.log.write("draft", b"draft")

@@ -93,12 +93,12 @@ class Desk:
     def __init__(self, vkey: str, nodes: Nodes) -> None:
         self.nodes = nodes
         self._vkey = vkey
-        self._key = public_key(vkey)
+        self.key = public_key(vkey)
         # The last answer about each file.
         self._pasts: dict[str, Past] = {}
 
     def is_own(self, statement: Known) -> bool:
-        return statement.claim.attestation.attestor.key == self._key
+        return statement.claim.attestation.attestor.key == self.key
 
     def counts(self, statement: Known) -> bool:
         """Whether a statement's words and sizes count."""
@@ -185,7 +185,7 @@ class Desk:
     def prefetch(self, digests: Iterable[str]) -> None:
         self.nodes.prefetch(needs_of_writer(self._vkey, digests))
 
-    def _search(self, lookup: Lookup, sha256: str) -> Search | None:
+    def search(self, lookup: Lookup, sha256: str) -> Search | None:
         """Returns `None` for an empty log, which can prove nothing."""
         lookup.prefetch(needs_of_writer(self._vkey, [sha256]))
         try:
@@ -222,8 +222,8 @@ class Desk:
         return self.nodes.ask(self._standing_at)
 
     def _standing_at(self, lookup: Lookup) -> Standing | None:
-        search = self._search(lookup, NO_SUBJECT)
-        return (search.proven_standing(self._key) if search else None) or lookup.standing(self._key)
+        search = self.search(lookup, NO_SUBJECT)
+        return (search.proven_standing(self.key) if search else None) or lookup.standing(self.key)
 
     def past_of(self, sha256: str) -> Past:
         """Raises `Failure` if the look-up fails. A log that serves none at all gives what it has, with a `gap`."""
@@ -255,7 +255,7 @@ class Desk:
 
     def _read_past(self, lookup: Lookup, sha256: str, at_hand: Sequence[Claim]) -> Glimpse:
         # One proof settles the usual case, a file's first statement.
-        search = self._search(lookup, sha256)
+        search = self.search(lookup, sha256)
         if search and search.setback:
             raise unusable(search.setback)
         if (search.checkpoint.size if search else 0) < lookup.target:
@@ -265,10 +265,10 @@ class Desk:
             if staleness:
                 raise unusable(staleness)
             return Glimpse(Past(entries=0))
-        standing = search.proven_standing(self._key)
+        standing = search.proven_standing(self.key)
 
         federations = [standing.federation.id] if standing and standing.federation else []
-        pins = Pins([self._key.hex()], federations, all_keys=True)
+        pins = Pins([self.key.hex()], federations, all_keys=True)
         inquiry = Inquiry(at_hand, pins, None, 0 if federations else MAX_STRANGERS)
         lookup.passes = []
         inquiry.ask(lookup, sha256, None)
@@ -280,7 +280,7 @@ class Desk:
         redacted = inquiry.answer.redacted if isinstance(inquiry.answer, Listing) else []
         may_skip = redacted or self.is_retracted(Past(statements))
         presumed = self._presumed_colleagues(lookup, sha256) if may_skip and not standing else []
-        hidden, has_failed = gaps_in(sha256, statements, presumed, passes, self._key)
+        hidden, has_failed = gaps_in(sha256, statements, presumed, passes, self.key)
         outage = (gap or "a request has failed") if has_failed or search.has_missed_records else staleness
         past = Past(statements, conclusion, standing, gap, hidden, has_pruned(sha256, passes), presumed=presumed)
         past = replace(past, is_searched=isinstance(inquiry.answer, Listing), log_size=search.checkpoint.size)
@@ -296,12 +296,12 @@ class Desk:
     def _presumed_colleagues(self, lookup: Lookup, sha256: str) -> list[Known]:
         """The statements of the keys that a node calls colleagues."""
         try:
-            federation = _federation_in(lookup.standing(self._key))
+            federation = _federation_in(lookup.standing(self.key))
         except Failure:
             return []
         if not federation:
             return []
-        inquiry = Inquiry((), Pins([self._key.hex()], []), None, MAX_PRESUMED)
+        inquiry = Inquiry((), Pins([self.key.hex()], []), None, MAX_PRESUMED)
         inquiry.ask(lookup, sha256, None)
         others = (each for each in inquiry.conclude().statements if not self.is_own(each) and not each.is_finding)
         # A withheld entry or a failed request may hide a withdrawal.

@@ -138,6 +138,18 @@ class Nodes:
         self._order = _distinct([best.url, *self._order])
         return best.result
 
+    def gather(self, question: Callable[[Lookup], T]) -> list[T]:
+        """Like `ask`, for an answer that nothing proves complete. Returns those of all nodes that have the target."""
+        answers: list[T] = []
+        unasked = set(filter(self._poll.has_target, self._order))
+
+        def collect(lookup: Lookup) -> None:
+            unasked.discard(lookup.source.url)
+            answers.append(question(lookup))
+
+        self.ask(collect, lambda _: Grade(is_proven=not unasked))
+        return answers
+
     def prefetch(self, needs: Sequence[Need]) -> None:
         """Saves the next questions their requests. They report any failure themselves."""
         if needs:

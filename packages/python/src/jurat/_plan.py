@@ -27,6 +27,7 @@ from ._evidence import Need
 from ._file_name import digest_of, is_renamed, name_hash_in
 from ._intent import Intent
 from ._known import Known
+from ._lookup import NO_SUBJECT
 from ._manifest import MANIFEST_TYPE
 from ._nature import PLAIN_TYPE
 from ._revision import Draft, Reviser, pasts_of_originals, without_other_photos, without_withdrawn_corrections
@@ -35,6 +36,7 @@ from ._submission import Confirmation, Submission, submit
 from ._text import Failure
 from ._undecided import lasting_doubt, refuse_undecided, undecided_against
 from ._withdrawal import WITHDRAWAL_TYPE
+from ._withdrawn_files import refuse_listed
 from ._writer import Status, payload_of, sign, sign_statement
 from ._writer_nodes import WriterNodes
 
@@ -72,7 +74,7 @@ def needs_of_plan(candidate: Candidate, intent: Intent) -> list[Need]:
         # If they are withdrawn, the file's digest stays out of the log.
         digests = [sha256 for sha256, _ in candidate.manifests]
     elif candidate.manifest:
-        digests = [candidate.sha256] if candidate.is_published and not intent.vouch_again else []
+        digests = [] if intent.vouch_again else [candidate.sha256 if candidate.is_published else NO_SUBJECT]
     else:
         digests = list(map(digest_of, candidate.subjects)) if _vouches(intent) else []
     return needs_of_writer(intent.key.vkey, digests)
@@ -104,12 +106,12 @@ def _private_plan(candidate: Candidate, intent: Intent, desk: Desk) -> Plan:
         [past] = pasts_of(candidate.subjects, {}, desk, vouch_again=False)
         refuse_revival([past], [], desk)
         refuse_gap(past)
+    unchecked = [] if candidate.is_published or intent.vouch_again else refuse_listed(candidate.sha256, desk)
     sha256 = digest(candidate.manifest or b"")
     submission = sign(sha256, None, intent.key, MANIFEST_TYPE, {})
+    notices = (*candidate.notices, *unchecked)
     # The salt makes the statement a new one.
-    return Plan(
-        candidate=candidate, sha256=sha256, submission=submission, notices=tuple(candidate.notices), status="stands"
-    )
+    return Plan(candidate=candidate, sha256=sha256, submission=submission, notices=notices, status="stands")
 
 
 def _public_plan(candidate: Candidate, intent: Intent, desk: Desk) -> tuple[Plan, str | None]:
