@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use jurat_log::{Entry, Subject, WITHDRAWAL_TYPE, key_and_payload, validate_attestation};
+use jurat_log::{Entry, Statement, Subject, WITHDRAWAL_TYPE, key_and_payload, validate_attestation};
 
 use super::tags::statement_id;
 
@@ -23,7 +23,7 @@ pub(super) fn named_by(entry: &[u8]) -> Vec<ShortId> {
     let Ok(Entry::Attestation(attestation)) = Entry::decode(entry) else { return Vec::new() };
     let withdrawal =
         validate_attestation(&attestation).ok().filter(|it| it.predicate_type() == WITHDRAWAL_TYPE);
-    let ids = withdrawal.iter().flat_map(|it| it.subjects()).filter_map(Subject::sha256);
+    let ids = withdrawal.iter().flat_map(Statement::subjects).filter_map(Subject::sha256);
     ids.map(|id| shortened(id.as_bytes())).collect()
 }
 
