@@ -15,7 +15,7 @@ use jurat_os::{
 };
 use jurat_text::names;
 use jurat_verify::files::{
-    Evidence,
+    Evidence, Omissions,
     sidecar::{Sidecar, receipt_path, with_own_name},
 };
 
@@ -128,7 +128,8 @@ impl<'a> Rounds<'a> {
         }
         let photos = Photos::new(request, !reporter.has_several_files);
         let mut created = Vec::new();
-        let (mut placed, claim, before) = if claim.has_manifest() {
+        let is_manifest = claim.has_manifest();
+        let (mut placed, claim, before) = if is_manifest {
             let writer = manifests::Writer {
                 claim,
                 reporter,
@@ -162,6 +163,9 @@ impl<'a> Rounds<'a> {
         };
 
         // An exclusion may have had its only effect on a file that is missing.
+        if !is_manifest {
+            refuse_near_miss(&omissions, &placed)?;
+        }
         reporter.warn_of(omissions.unused().map(|(pattern, _)| Warning::IdleExclusion(pattern.into())));
         if placed.is_empty() {
             guard.report(reporter);
@@ -482,6 +486,17 @@ fn write_manifests(
         }
     }
     Ok((placed, before))
+}
+
+/// Stops the batch before it publishes a file that an idle exclusion was probably meant for.
+fn refuse_near_miss(omissions: &Omissions, placed: &[(Selected, Place)]) -> Result<(), Failure> {
+    let paths = placed.iter().map(|(it, _)| it.below.join(it.file.file_name().unwrap_or_default()));
+    let Some((pattern, path)) = omissions.near_miss(&paths) else { return Ok(()) };
+    Err(Failure::Usage(format!(
+        "--exclude {pattern} doesn't match {}, so nothing was sent; a pattern is case-sensitive, and is a whole path, or \
+         a whole name such as '*.tmp'",
+        names::shown(&path)
+    )))
 }
 
 fn places(

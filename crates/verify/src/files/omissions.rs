@@ -142,6 +142,20 @@ impl Omissions {
             .filter(|omission| !omission.is_used)
             .map(|omission| (omission.typed.as_str(), omission.exists))
     }
+
+    /// Returns an exclusion that had no effect, with one of these relative paths that it was probably meant for.
+    pub fn near_miss(&self, paths: &(impl Iterator<Item = PathBuf> + Clone)) -> Option<(&str, PathBuf)> {
+        self.0.iter().filter(|omission| !omission.is_used).find_map(|omission| {
+            let loose = omission.loosened();
+            let is_meant = |path: &PathBuf| {
+                let path = paths::spell(path).to_lowercase();
+                let starts = path.match_indices('/').map(|(slash, _)| slash + 1);
+                let depths = if omission.is_anchored() { 0 } else { usize::MAX };
+                loose.cover(&path) || starts.take(depths).any(|start| loose.cover(&path[start..]))
+            };
+            Some((omission.typed.as_str(), paths.clone().find(is_meant)?))
+        })
+    }
 }
 
 impl Omission {
@@ -165,6 +179,27 @@ impl Omission {
             path.extend(rest.split('/').flat_map(glob::Pattern::new).map(Part::Wildcard));
         }
         Ok(Self { typed: typed.into(), pattern, path, exists, is_used: false })
+    }
+
+    /// Returns the pattern as other tools may read it: in any case, as an extension, or with a choice in braces.
+    fn loosened(&self) -> Exclusions {
+        let text = self.pattern.texts().concat().to_lowercase();
+        let extension = text.strip_prefix('.').unwrap_or(&text);
+        let mut texts =
+            Vec::from_iter(extension.chars().all(char::is_alphanumeric).then(|| format!("*.{extension}")));
+        if let Some((start, rest)) = text.split_once('{')
+            && let Some((choices, end)) = rest.split_once('}')
+        {
+            texts.extend(choices.split(',').map(|choice| format!("{start}{choice}{end}")));
+        }
+        texts.push(text);
+        texts.retain(|text| Exclusions::new(vec![text.clone()]).is_ok());
+        Exclusions::new(texts).unwrap_or_default()
+    }
+
+    /// Returns true if the text says that it begins at the top of a folder.
+    fn is_anchored(&self) -> bool {
+        self.pattern.texts().concat().starts_with('/')
     }
 
     /// Returns the rest of the path, if it leads into a folder.

@@ -33,9 +33,16 @@ fn an_exclusion_that_cannot_mean_what_was_typed_stops_the_run_and_an_idle_one_wa
             assert_says(&solo.attest(&format!("{mode} dir --exclude {patterns}")), 2, words);
         }
     }
+    solo.files("dir/old/notes/e");
+    for pattern in ["raw", ".raw", "*.RAW", "*.{tmp,xmp}", "notes/e", "OLD"] {
+        assert_says(&solo.attest(&format!("-r dir --exclude {pattern}")), 2, "doesn't match");
+    }
     assert_eq!(log_size(&solo), 0);
 
-    for pattern in ["*.tmp", "~$*", "$RECYCLE.BIN", ".*.swp", "./old/e", "raw", "*.RAW", "*.{raw,xmp}"] {
+    let beside_another = "*.RAW --exclude *.raw";
+    for pattern in
+        ["*.tmp", "~$*", "$RECYCLE.BIN", ".*.swp", "./old/e", "./notes/e", "aw", "DIR", beside_another]
+    {
         assert_says(&solo.attest(&format!("-r dir --exclude {pattern}")), 0, "has no effect");
     }
 }
