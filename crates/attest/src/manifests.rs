@@ -127,7 +127,7 @@ impl Writer<'_> {
         let (vouched, earlier) =
             self.past_in_log(&manifest, &digest, &states, &changes.changed, (&selected.file, base));
         let path = store(base, &bytes, self.claim.is_private())
-            .map_err(|failure| failure.map(|text| text + "; -o names another directory"))?;
+            .map_err(|failure| failure.remarking(&"-o names another directory"))?;
         let is_new = known.iter().all(|other| other.path != path);
         if is_new && !self.claim.is_private() {
             self.created.push(path.clone());

@@ -7,6 +7,7 @@ use jurat_client::{ClientError, Refusal, key_file::KeyFileIoError};
 #[cfg(feature = "online")]
 use jurat_crypto::KeyFileError;
 use jurat_os::files::{FileError, IoError};
+use jurat_text::Message;
 
 /// The reason why something could not be done. A file that fails a check is no such error: it gets a
 /// [`Verdict`](crate::Verdict). Each variant displays a message for people, whose words may change.
@@ -253,6 +254,15 @@ impl Failure {
     #[must_use]
     pub fn about(self, what: &dyn Display) -> Self {
         self.map(|message| format!("{what}: {message}"))
+    }
+
+    /// Adds a remark to the message. It goes before any commands, which must stay on lines of their own.
+    #[must_use]
+    pub fn remarking(self, remark: &dyn Display) -> Self {
+        self.map(|message| {
+            let (prose, commands) = Message::parse(&message).split();
+            format!("{prose}; {remark}{commands}")
+        })
     }
 
     /// Returns the same cause with another message.

@@ -569,6 +569,21 @@ fn everyday_commands_that_succeed_print_no_warning() {
 }
 
 #[test]
+fn advice_fits_the_fault_and_keeps_its_command_on_a_line() {
+    let solo = Solo::start();
+    solo.attest("report.txt").success();
+    let typed = solo
+        .run("verify report.txt --type urn:other -c council/genesis.json --attestor ana.key --node {node}");
+    assert_says(&typed, 1, "not urn:other");
+    assert!(!typed.stdout.contains("--attestor") && !typed.stdout.contains("SIGNER"), "{typed:?}");
+
+    solo.files("fake");
+    solo.attest("fake --finding staged").success();
+    let refused = solo.withdraw("fake");
+    assert!(refused.stderr.ends_with("\n    jurat withdraw fake.jurat --reason TEXT\n"), "{refused:?}");
+}
+
+#[test]
 fn a_damaged_receipt_is_named_beside_its_replacement() {
     let solo = Solo::start();
     solo.attest("report.txt").success();

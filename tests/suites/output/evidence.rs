@@ -189,5 +189,7 @@ fn a_linked_folder_is_checked_whole_however_it_is_typed() {
     for path in ["latest", "latest/", "latest/."] {
         assert_says(&solo.verify(path), 1, "1 missing");
     }
-    assert!(!solo.verify("latest/sub").success().stdout.contains("only a manifest"));
+    assert!(
+        !solo.run("verify latest/sub --policy council/policy").success().stdout.contains("only a manifest")
+    );
 }

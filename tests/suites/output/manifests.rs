@@ -127,8 +127,11 @@ fn digests_stand_for_files_and_receipts_can_lie_elsewhere() {
     assert_eq!(solo.verify("dist --receipts receipts").json_lines()[1]["failed"], "file");
     solo.write("dist/sub/b", "b");
     solo.write("dist/Thumbs.db", "cache");
-    let said = solo.verify("dist --receipts receipts --exclude Thumbs.db").success().stderr.clone();
-    assert!(said.contains("Thumbs.db (excluded)") && said.contains("complete"), "{said}");
+    let said = solo.run("verify dist --receipts receipts --exclude Thumbs.db --policy council/policy");
+    assert!(
+        said.success().stderr.contains("Thumbs.db (excluded)") && said.stdout.contains("only a manifest"),
+        "{said:?}"
+    );
 }
 
 #[test]

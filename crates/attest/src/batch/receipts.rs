@@ -182,6 +182,5 @@ impl Saved {
 }
 
 fn with_advice(failure: Failure, index: u64) -> Failure {
-    let how = format!("it is entry {index} of the log; attest it again to get the receipt");
-    failure.map(|message| format!("{message}; {how}"))
+    failure.remarking(&format!("it is entry {index} of the log; attest it again to get the receipt"))
 }

@@ -162,7 +162,7 @@ impl Chooser<'_> {
             [] => Err(self.nothing_about(&names::shown(&file.path), &warnings)),
             [(path, Ok(only))] if only.is_finding && !warnings.iter().any(Warning::is_gap) => {
                 Err(Failure::Usage(format!(
-                    "found no plain statement of {} about {}, and its only receipt is a finding; to take that back, name it:{}",
+                    "found no plain statement of {} about {}, and its only receipt is a finding, which you have to name to take it back{}",
                     self.own.name(),
                     names::shown(&file.path),
                     Command::new("jurat withdraw").path(path, "RECEIPT").flag("--reason TEXT").line()

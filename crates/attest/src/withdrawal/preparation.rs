@@ -111,7 +111,7 @@ impl<'a> Preparer<'a> {
         };
         let chosen = self.reader.read(|log| Ok(choose_in(log)), is_final).flatten();
         let Choice { statements, warnings, receipts, mut files, needs_admin, stays_trusted, .. } =
-            chosen.map_err(|failure| failure.map(|message| format!("{message}; nothing was sent")))?;
+            chosen.map_err(|failure| failure.remarking(&"nothing was sent"))?;
 
         files.extend(statements.iter().flat_map(|found| public_files_in(&found.attestation)));
         let mut seen = BTreeSet::new();

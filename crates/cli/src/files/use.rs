@@ -224,7 +224,7 @@ fn look_up(context: &Context, id: &FederationId, node: Option<&str>) -> Result<S
     };
 
     let known = ask_node::<FederationShown>(&member, &Query::Federation(id.clone()))
-        .map_err(|failure| failure.map(|reason| format!("{reason}; 'jurat federation list' shows the ids")))?
+        .map_err(|failure| failure.remarking(&"'jurat federation list' shows the ids"))?
         .answer;
     let seat = if known.on_council {
         "a seat on the council"
@@ -256,8 +256,7 @@ fn pin(
     let pinned = known.pins.iter().position(|pin| network_of(pin) == Ok(Some(network)));
     if pinned.is_none() && !is_network_named {
         let advice = format!("if you mean to use network {network}, add --network with that id");
-        let ours = network_of(&known.pins[0])
-            .map_err(|failure| failure.map(|reason| format!("{reason}; {advice}")))?;
+        let ours = network_of(&known.pins[0]).map_err(|failure| failure.remarking(&advice))?;
         if let Some(ours) = ours {
             return Err(Failure::Rejected(format!("you have pinned another network, {ours}: {advice}")));
         }

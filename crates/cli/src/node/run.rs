@@ -98,7 +98,7 @@ fn start(arguments: &Arguments, dir: &Path) -> Result<(), Failure> {
         until_stopped(&runtime, arguments.stop_with_stdin, |stopped| startup.run(role, stopped, |_| {}));
     runtime.shutdown_timeout(SHUTDOWN_TIMEOUT);
     outcome.map_err(|failure| match denied_access(&config) {
-        Some(denied) => failure.map(|message| format!("{message}; {denied}")),
+        Some(denied) => failure.remarking(&denied),
         None => failure,
     })
 }

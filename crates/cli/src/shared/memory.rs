@@ -93,7 +93,7 @@ pub(crate) fn accept_loss(pin: &Pin) -> Result<(), Failure> {
         loss
     })
     .map_err(|failure| {
-        failure.map(|text| text + "; name a writable folder with XDG_STATE_HOME, for later commands too")
+        failure.remarking(&"name a writable folder with XDG_STATE_HOME, for later commands too")
     })
 }
 

@@ -108,7 +108,7 @@ impl LogSettings {
     fn read(pin: &Pin, config: &Path) -> Result<Self, Failure> {
         let advice =
             "'jurat use URL --network ID' restores a history, and 'jurat use --forget FILE' unpins it";
-        let history = pin.history().map_err(|failure| failure.map(|reason| format!("{reason}; {advice}")))?;
+        let history = pin.history().map_err(|failure| failure.remarking(&advice))?;
         let genesis = history.as_ref().map(jurat_council::CouncilHistory::genesis);
         let trusted = pin.read_keys(config)?;
         let federations = pin.trusted_federations.iter().map(|id| format!("the attestors of {id}"));

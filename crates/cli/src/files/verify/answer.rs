@@ -52,6 +52,9 @@ pub(super) fn headline(verdict: &Verdict, context: &Circumstances<'_>) -> String
         (Outcome::UnknownSigner, _) if verdict.statement().is_some() => {
             (format!("TOO FEW SIGNERS ({reason})"), None)
         }
+        (Outcome::UnknownSigner, _) if let Some(reason) = other_type(verdict) => {
+            ("REFUSED (no statement has the type that you require)".into(), Some(reason.into()))
+        }
         (Outcome::UnknownSigner, _) => (format!("UNKNOWN SIGNER ({reason})"), None),
         _ => ("CAN'T CHECK".into(), Some(reason)),
     };
@@ -62,6 +65,11 @@ pub(super) fn headline(verdict: &Verdict, context: &Circumstances<'_>) -> String
         text.extend((!verdict.log_asked()).then_some(", checked offline"));
     }
     text + "\n" + &reason.map_or_default(|reason| line("reason", &reason))
+}
+
+/// Returns the reason if a trusted signer's statement fails only by its type. Its outcome is that of an unknown signer.
+pub(super) fn other_type(verdict: &Verdict) -> Option<&str> {
+    verdict.checks().find(|report| report.failed == Some("type"))?.reason.as_deref()
 }
 
 /// Returns true for a line in a list of checksums whose file is not there.
@@ -87,7 +95,9 @@ pub(super) fn describe(verdict: &Verdict, context: &Circumstances<'_>) -> String
 
     match verdict.outcome() {
         Outcome::Trusted => text.extend(checked(verdict).into_iter().chain(not_checked(verdict))),
-        Outcome::UnknownSigner if verdict.statement().is_none() => text += &context.advice_on_signer(),
+        Outcome::UnknownSigner if verdict.statement().is_none() && other_type(verdict).is_none() => {
+            text += &context.advice_on_signer();
+        }
         _ => {}
     }
     text.trim_end().into()
@@ -168,7 +178,8 @@ fn account(verdict: &Verdict, context: &Circumstances<'_>) -> String {
     };
 
     let is_known = verdict.statement().is_some();
-    let mut text = line("signed by", &signer(leading, is_known && !context.is_any_signer));
+    let is_pinned = is_known || (at_hand.len() == 1 && other_type(verdict).is_some());
+    let mut text = line("signed by", &signer(leading, is_pinned && !context.is_any_signer));
     let is_retracted =
         verdict.outcome() == Outcome::Withdrawn && author.is_some_and(|it| !it.withdrawals.is_empty());
     // Withdrawn words appear only below their reason.

@@ -78,7 +78,9 @@ impl<'a> Printer<'a> {
             refusal: self.tally.judge(verdict).err(),
             is_any_signer: self.arguments.any_signer,
             explanation: explanation.filter(|_| verdict.outcome() == Outcome::Invalid),
-            advice: self.advice_on_signer.filter(|_| verdict.statement().is_none()),
+            advice: self
+                .advice_on_signer
+                .filter(|_| verdict.statement().is_none() && answer::other_type(verdict).is_none()),
         }
     }
 

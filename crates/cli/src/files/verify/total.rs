@@ -105,7 +105,9 @@ impl GroupSummary {
     /// Returns `None` if anything but its signers keeps a file from being an ordinary one.
     fn of_untrusted(verdict: &Verdict, context: &Circumstances<'_>) -> Option<Self> {
         let (outcome, last_line) = match (verdict.outcome(), verdict.doubt()) {
-            (Outcome::UnknownSigner, _) => ("by an UNKNOWN SIGNER", context.advice_on_signer()),
+            (Outcome::UnknownSigner, _) if answer::other_type(verdict).is_none() => {
+                ("by an UNKNOWN SIGNER", context.advice_on_signer())
+            }
             (Outcome::Unchecked, Some(Doubt::KeyUnproven)) => {
                 ("UNCHECKED", line("reason", &answer::reason(verdict)))
             }
