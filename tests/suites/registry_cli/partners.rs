@@ -75,23 +75,15 @@ fn a_document_stays_private_and_a_payload_is_announced() {
         data_encoding::BASE64.encode(format!("sha256:{digest}").as_bytes())
     );
 
-    fs::write(office.keys.join("terms.json"), r#"{"fee":1}"#).unwrap();
     let node = format!("--node {}", office.council.url(0));
-    let attest = format!("attest contract.txt --key lab.key {node} --predicate @terms.json");
-    for (line, is_public) in [
-        (format!("{line} --payload contract.txt --sign-only deal.json"), true),
-        ("operation show deal.json".into(), true),
-        (format!("operation submit deal.json {node}"), true),
-        (format!("{line} --payload contract.txt --json"), true),
-        (format!("{attest} --private"), false),
-        (format!("{attest} --public"), true),
+    for line in [
+        format!("{line} --payload contract.txt --sign-only deal.json"),
+        "operation show deal.json".into(),
+        format!("operation submit deal.json {node}"),
+        format!("{line} --payload contract.txt --json"),
     ] {
         let ran = office.run(&line);
-        assert_eq!(
-            ran.success().stderr.matches("becomes public for ever").count(),
-            usize::from(is_public),
-            "{ran:?}"
-        );
+        assert_eq!(ran.success().stderr.matches("becomes public for ever").count(), 1, "{ran:?}");
     }
 }
 

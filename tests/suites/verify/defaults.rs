@@ -23,8 +23,9 @@ impl Desk {
         let (relay, user) = (Relay::before(log.members()[0].http), User::new());
         user.run("keygen --name paper.example/own -o impostor.key").success();
         let pinned = user.run(&format!("use {} --key own.key", relay.url));
-        assert!(pinned.success().stderr.contains("--offline"), "{pinned:?}");
-        assert_eq!(user.run(&format!("use {}", relay.url)).success().stderr, "");
+        assert!(pinned.success().stdout.contains("--offline"), "{pinned:?}");
+        let again = user.run(&format!("use {}", relay.url));
+        assert!(again.success().stderr.is_empty() && !again.stdout.contains("--offline"), "{again:?}");
         Self { log, relay, user }
     }
 

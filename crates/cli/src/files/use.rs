@@ -50,12 +50,12 @@ const NODES_WORD: &str =
     "The network is pinned on the node's word: compare its id or its words with a member's.";
 const LOSS_ACCEPTED: &str = "forgot the log's earlier checkpoints: repeat the withdrawals and revocations that it has lost, \
     before you attest the lost files again";
+const ASKS: &str = "'jurat verify' asks this node, which so learns the public files that you check; --offline sends nothing.";
 
 /// Set or show your defaults: pinned logs, signing key and trusted signers
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat use https://log.example --key ana.key --attestor desk.pub\n\
-    pins the council's history. Then 'jurat attest FILE' and 'jurat verify FILE' need no flags.\n\
-    'jurat verify' asks the node, which so learns the public files that you check; --offline doesn't.\n\n\
+    pins the council's history. Then 'jurat attest FILE' and 'jurat verify FILE' need no flags.\n\n\
     Example: jurat use https://log.other.example --network ID --attestor lab.pub\n\
     pins a second log, which becomes the default for writing. You can verify receipts from both logs,\n\
     and each has its own signers. 'jurat use log.example/council' makes a pinned log the default again.\n\n\
@@ -106,24 +106,26 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
         || key.is_some()
         || policy.is_some()
         || invocation.proxy.is_some();
-    let is_first_contact = arguments.network.is_none() && context.settings().council.is_none();
-    let is_nodes_word = is_first_contact && sources.iter().any(|source| source.to_str().is_some_and(is_url));
-    if has_values || *names || *no_names || invocation.is_insecure {
-        remember(context, arguments, &path, output)?;
-    }
+    let changes = has_values || *names || *no_names || invocation.is_insecure;
+    let consequences = if changes { remember(context, arguments, &path, output)? } else { Vec::new() };
     if arguments.accept_loss {
         memory::accept_loss(&Defaults::read_if_present(&path)?.default_pin())?;
         output.complain(LOSS_ACCEPTED);
     }
     settings::print(&path, &Defaults::with_environment(Defaults::read_if_present(&path)?), output)?;
-    if is_nodes_word {
-        output.say(NODES_WORD);
+    for consequence in consequences {
+        output.say(consequence);
     }
     Ok(())
 }
 
-/// Changes all the named settings, or none.
-fn remember(context: &Context, arguments: &Arguments, path: &Path, output: Output) -> Result<(), Failure> {
+/// Changes all the named settings, or none. Returns what a new pin means for the user.
+fn remember(
+    context: &Context,
+    arguments: &Arguments,
+    path: &Path,
+    output: Output,
+) -> Result<Vec<&'static str>, Failure> {
     if path.exists() && !path.is_file() {
         return Err(Failure::Usage(format!(
             "{} is not a file: name one with JURAT_CONFIG",
@@ -158,6 +160,10 @@ fn remember(context: &Context, arguments: &Arguments, path: &Path, output: Outpu
         text.switch("names", arguments.names);
     }
     let changed = text.parse(path)?;
+    let is_nodes_word = known.council.is_none()
+        && arguments.network.is_none()
+        && sources.iter().any(|source| source.url.is_some());
+    let is_new_node = changed.node.is_some() && known.pins.iter().all(|pin| pin.node != changed.node);
     for id in &arguments.federation {
         notes.push(look_up(context, id, changed.node.as_deref())?);
         text.add(List::Federations, &id.to_string())?;
@@ -178,7 +184,7 @@ fn remember(context: &Context, arguments: &Arguments, path: &Path, output: Outpu
         AskedNodes::probe(&changed.default_pin());
     }
     output.complain_of(notes);
-    Ok(())
+    Ok([is_nodes_word.then_some(NODES_WORD), is_new_node.then_some(ASKS)].into_iter().flatten().collect())
 }
 
 /// Refuses to pin a first network on the word of plain HTTP, which anybody on the way can forge. A further log needs
