@@ -162,7 +162,12 @@ impl Before {
             compare(size, &files::digest(size).map_err(Failure::from));
         }
 
-        if self.heirs.contains(file) && !self.pasts.contains_key(file) {
+        // Evidence that an earlier run has set aside says nothing about the name.
+        let is_new = |digest: &Digest| {
+            let status = self.pasts.get(file).map(|past| past.compare(Content::File(*digest), inquiry));
+            matches!(status, None | Some(Status::New))
+        };
+        if self.heirs.contains(file) && digest.as_ref().is_ok_and(is_new) {
             changes.note(file, Status::Changed);
         }
 

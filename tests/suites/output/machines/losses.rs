@@ -146,6 +146,20 @@ fn a_new_manifest_undoes_no_retraction_in_silence() {
 }
 
 #[test]
+fn a_run_over_a_subfolder_signs_no_damage_after_an_earlier_one_was_settled() {
+    let solo = Solo::start();
+    solo.files("dir/index dir/scans/page");
+    solo.attest("-r dir -o store").success();
+    assert_says(&solo.attest("-r dir/scans -o store"), 1, "missing");
+    solo.attest("-r dir -o store --accept-changes").success();
+
+    solo.write("dir/scans/page", "damage");
+    let size = log_size(&solo);
+    assert_says(&solo.attest("-r dir/scans -o store"), 1, "changed");
+    assert_eq!(log_size(&solo), size);
+}
+
+#[test]
 fn every_missing_file_is_named_unless_it_is_excluded() {
     let solo = Solo::start();
     let names: Vec<_> = (10..55).map(|number| format!("dir/scans/{number}")).collect();
