@@ -49,6 +49,8 @@ struct World<'a> {
     logged: BTreeSet<String>,
     /// The files that passed the last `verify`, with their digests at that time.
     valid: BTreeMap<PathBuf, String>,
+    /// The names of those that have a plain statement. A review alone doesn't vouch for a file.
+    vouched: BTreeSet<String>,
 }
 
 impl<'a> World<'a> {
@@ -76,6 +78,7 @@ impl<'a> World<'a> {
             patterns,
             logged: BTreeSet::new(),
             valid: BTreeMap::new(),
+            vouched: BTreeSet::new(),
         };
         world.public.iter().chain(&world.secret).for_each(|file| world.write(file, 0));
         world.write_list();
@@ -181,7 +184,11 @@ impl<'a> World<'a> {
             &self.words("verify --any-signer --json -p {top}/council/policy", &self.public),
         );
         let mut passes = BTreeMap::new();
+        self.vouched.clear();
         for line in verified.json_lines() {
+            if line["valid"] == true {
+                self.vouched.insert(line["file"].as_str().unwrap().to_owned());
+            }
             *passes.entry(line["file"].as_str().unwrap().to_owned()).or_insert(true) &=
                 line["receipt_valid"] == true;
         }
@@ -201,7 +208,12 @@ impl<'a> World<'a> {
     /// Verifies or packs under a hardship.
     fn read(&mut self) {
         let hardship = Hardship::draw(&mut self.rng);
-        let valid: Vec<_> = self.valid.keys().cloned().collect();
+        let valid: Vec<_> = self
+            .valid
+            .keys()
+            .filter(|file| self.vouched.contains(&*file.to_string_lossy()))
+            .cloned()
+            .collect();
         let trust = "-c {top}/council/genesis.json --attestor {top}/ana.key";
         let choice = self.rng.random_range(0..3);
         eprintln!("  reader {choice} under {hardship:?}");
