@@ -162,7 +162,7 @@ impl<'a> Rounds<'a> {
             (placed, claim, before)
         };
 
-        // An exclusion may have had its only effect on a file that is missing.
+        // Exclusions are judged last, since one may have had its only effect on a file that is missing.
         if !is_manifest {
             refuse_near_miss(&omissions, &placed)?;
         }

@@ -22,7 +22,7 @@ use crate::{
 
 const NO_LIST: &str = "no node lists withdrawn statements; name one of this version";
 
-/// A manifest that is on the disk, and not yet signed.
+/// A manifest that is written, and not yet signed.
 #[expect(clippy::struct_excessive_bools, reason = "two facts and two options, all independent")]
 pub(crate) struct Written {
     /// The file or folder that it describes.
@@ -128,7 +128,7 @@ impl Written {
         contents.extend(self.earlier.iter().map(|(_, content)| *content));
         let mut found = inquiry.retractions(&contents)?;
 
-        // A private manifest's listed files are asked about together, so they go before the reading picks out its own.
+        // The list goes first. Its responses are cached, so the reading below sends no request that singles out a file.
         let unasked = unreceipted.iter().chain(&unnamed).map(|it| it.digest);
         let unasked: BTreeSet<_> = unasked.filter(|it| !contents.contains(it)).collect();
         let listed = inquiry.retractions_by_listing(&unasked, self.is_private)?.unwrap_or_else(|| {
