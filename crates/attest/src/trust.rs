@@ -180,7 +180,9 @@ impl Inquiry {
             let all = all.as_ref().map_err(Failure::clone)?;
             found.extend(contents.iter().filter_map(|content| Some((*content, all.get(content)?.clone()))));
         } else {
-            found.extend(self.retractions(&listing.withdrawn.intersection(contents).copied().collect())?);
+            let asked = listing.withdrawn.intersection(contents).chain(&listing.by_former_keys);
+            let answers = self.retractions(&asked.copied().collect())?;
+            found.extend(answers.into_iter().filter(|(content, _)| contents.contains(content)));
         }
         Ok(Some(found))
     }

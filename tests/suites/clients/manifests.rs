@@ -36,9 +36,14 @@ fn a_second_node_shows_the_withdrawn_copy_that_the_first_hides() {
         assert_eq!((first.count(LIST), first.submissions()), (1, 0));
     }
 
-    let failing = Front::start(scene.http(FOUNDER), Conduct::Responding(LIST, "200 -\r\n\r\n{"));
-    scene.pin("writer", &[&failing.url]);
-    assert_eq!((scene.run("writer", "attest --manifest release").code, failing.submissions()), (Some(3), 0));
+    for response in ["200 -\r\n\r\n{", "200 -\r\n\r\n{\"log_size\": 1, \"start\": 0, \"records\": []}"] {
+        let failing = Front::start(scene.http(FOUNDER), Conduct::Responding(LIST, response));
+        scene.pin("writer", &[&failing.url]);
+        assert_eq!(
+            (scene.run("writer", "attest --manifest release").code, failing.submissions()),
+            (Some(3), 0)
+        );
+    }
 
     scene.pin("writer", &[&old.url]);
     let run = scene.run("writer", "attest --manifest release");
@@ -83,5 +88,27 @@ fn the_questions_for_a_private_manifest_are_the_same_whatever_it_has() {
         scene.run("writer", &format!("attest --private {file}")).success();
         let [kept, early] = ["kept", "early"].map(|it| front.count(&Digest::of(it.as_bytes()).to_string()));
         assert_eq!((kept, early), (1, 1), "{file}: {:?}", front.questions());
+    }
+}
+
+#[test]
+fn a_colleagues_stolen_key_confirms_no_guess_about_an_unreleased_file() {
+    let scene = Scene::new();
+    let night = scene.run("desk", "keygen --name night -o night.key").success().stdout.clone();
+    scene.write("night.pub", &night);
+    scene.write("desk.pub", &scene.run("desk", "vkey desk.key").success().stdout);
+    for line in [
+        "add-attestors desk.pub night.pub --as fed:lab --key lab --key desk.key --key night.key",
+        "revoke-key night.pub --stolen-since 2025-01-01 --as fed:lab --key lab",
+    ] {
+        scene.run("desk", &format!("federation {line}")).success();
+    }
+
+    for file in ["secret", "other"] {
+        scene.write(file, file);
+        let front = scene.listing(&[scene.entry_of("secret --key night.key")]);
+        scene.pin("writer", &[&front.url]);
+        scene.run("writer", &format!("attest --manifest {file} -o public/")).success();
+        assert!(front.count(&Digest::of(b"secret").to_string()) > 0, "the question depends on {file}");
     }
 }

@@ -24,6 +24,8 @@ const PAGE_RECORDS: u64 = 1024;
 pub(crate) struct Listing {
     /// The files in the author's statements that any withdrawal names. They are public, so a node may be asked about them.
     pub(crate) withdrawn: BTreeSet<Digest>,
+    /// Those of them whose key is revoked or retired. Its holder may have signed a guess, so all of these get a question.
+    pub(crate) by_former_keys: BTreeSet<Digest>,
     /// The keys in the subject map of the files in the author's erased entries, each with the index of its entry.
     erased: BTreeSet<(Digest, u64)>,
 }
@@ -31,6 +33,7 @@ pub(crate) struct Listing {
 impl Listing {
     pub(crate) fn join(mut self, other: Self) -> Self {
         self.withdrawn.extend(other.withdrawn);
+        self.by_former_keys.extend(other.by_former_keys);
         self.erased.extend(other.erased);
         self
     }
@@ -80,7 +83,12 @@ impl NodeLog {
                 && is_authors(statement.attestor().key())
                 && statement.verify_signature().is_ok()
             {
-                listing.withdrawn.extend(digests_in(&statement));
+                let files = digests_in(&statement);
+                let key = self.lookup.key(statement.attestor().key());
+                if key.is_some_and(|key| key.answer.revoked_at.is_some()) {
+                    listing.by_former_keys.extend(&files);
+                }
+                listing.withdrawn.extend(files);
             }
         }
         if self.lookup.has_missed_records() {
