@@ -242,6 +242,7 @@ pub(super) fn compare_unsigned(
     }
     let mut moved = Vec::new();
     let mut vanished = Vec::new();
+    let mut withdrawn = HashSet::new();
     let present = if absent.is_empty() { HashSet::new() } else { hash_all(&mut selection.files) };
     for (one, fate) in absent.iter().zip(Absent::fates(&absent, &present, finder.inquiry)) {
         match fate {
@@ -251,7 +252,7 @@ pub(super) fn compare_unsigned(
                 moved.push(one.file.clone());
                 vanished.push(one);
             }
-            Absence::Withdrawn => {}
+            Absence::Withdrawn => _ = withdrawn.insert(&one.file),
             Absence::Foreign => noted.missing.push(one.file.clone()),
             Absence::Lost => {
                 changes.missing.push(one.file.clone());
@@ -273,7 +274,8 @@ pub(super) fn compare_unsigned(
     let mut failures = changes.judge_unsigned(refuses, finder.inquiry, reporter);
     failures.append(&mut selection.unreadable);
 
-    deviations.retain(|_| request.accepts_changes && request.recursive);
+    // A withdrawn file is no loss. It keeps its receipt, which shows a change if the file returns.
+    deviations.retain(|it| request.accepts_changes && request.recursive && !withdrawn.contains(&it.file));
     Others {
         failures,
         heirs: heirs(&selection.files, &vanished, &absent, finder.inquiry),

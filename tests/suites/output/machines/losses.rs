@@ -160,6 +160,20 @@ fn a_run_over_a_subfolder_signs_no_damage_after_an_earlier_one_was_settled() {
 }
 
 #[test]
+fn a_withdrawn_file_that_returns_changed_is_refused_although_other_losses_were_accepted() {
+    let solo = Solo::start();
+    solo.files("dir/kept dir/lost dir/bad");
+    solo.attest("-r dir -o store").success();
+    solo.run("withdraw dir/bad --reason staged --key ana.key --node {node}").success();
+    solo.remove("dir/lost");
+    solo.remove("dir/bad");
+    solo.attest("-r dir -o store --accept-changes").success();
+
+    solo.write("dir/bad", "relabelled");
+    assert_says(&solo.attest("-r dir -o store"), 1, "changed since it was last attested: dir/bad");
+}
+
+#[test]
 fn every_missing_file_is_named_unless_it_is_excluded() {
     let solo = Solo::start();
     let names: Vec<_> = (10..55).map(|number| format!("dir/scans/{number}")).collect();
