@@ -91,6 +91,7 @@ impl Attester {
                     | Warning::ListsWithdrawn { .. }
                     | Warning::Hidden { .. }
                     | Warning::Pruned { .. }
+                    | Warning::MayBeWithdrawn { .. }
                     | Warning::Undecided { .. }),
                 ) => {
                     return Err(Failure::Withdrawn(skipped.to_string()));

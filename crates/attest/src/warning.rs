@@ -344,7 +344,7 @@ pub enum Warning {
     ListsWithdrawn {
         /// The file or folder.
         file: PathBuf,
-        /// The reason of the last withdrawal, or a note that its entry is erased or withheld.
+        /// The reason of the last withdrawal.
         reason: Option<String>,
     },
     /// A [routine](crate::Claim::routine) run has skipped a file, because an entry of the signer or their federation about it
@@ -380,7 +380,7 @@ pub enum Warning {
         file: PathBuf,
     },
     /// A manifest, or a file that only manifests have vouched for, was not attested. The node doesn't show the earlier
-    /// statements, as after pruning, and no receipt at hand is proven to stand.
+    /// statements, as after pruning or an erasure, and no receipt at hand is proven to stand.
     #[error(
         "skipped: {} may be withdrawn: can't look up what became of its earlier statement: {reason}; name a node that \
          has the whole log, or attest the file or its manifest alone with --vouch-again",

@@ -97,7 +97,13 @@ fn a_manifest_leaves_what_a_colleague_has_taken_back_although_no_receipt_is_at_h
     desk.run("attest letter --caption name --key day.key").success();
     desk.hide(index, true);
     desk.write("erased/copy", "letter");
-    desk.refuses("attest --manifest erased --key night.key", 1, &format!("entry {index} is erased"));
+    desk.refuses(
+        "attest --manifest erased --key night.key",
+        1,
+        &format!(
+            "may be withdrawn: can't look up what became of its earlier statement: entry {index} is erased"
+        ),
+    );
 
     desk.run("keygen --name stranger -o stranger.key").success();
     assert_eq!(desk.run("attest --manifest size erased --key stranger.key").success().stderr, "");

@@ -183,12 +183,15 @@ impl Written {
 
         let mut obstacles = Vec::new();
         for Vouched { path, digest, listed_by, .. } in &self.vouched {
-            let (index, reason) = match retractions.get(digest) {
-                Some(Retraction::Withdrawn { by, reason }) => (by, reason.clone()),
-                Some(Retraction::Hidden { index, is_erased }) => (
-                    index,
-                    Some(format!("entry {index} is {}", if *is_erased { "erased" } else { "withheld" })),
-                ),
+            let (index, obstacle) = match retractions.get(digest) {
+                Some(Retraction::Withdrawn { by, reason }) => {
+                    (by, Warning::ListsWithdrawn { file: path.clone(), reason: reason.clone() })
+                }
+                Some(Retraction::Hidden { index, is_erased }) => {
+                    let reason =
+                        format!("entry {index} is {}", if *is_erased { "erased" } else { "withheld" });
+                    (index, Warning::MayBeWithdrawn { file: path.clone(), reason })
+                }
                 Some(Retraction::Unknown(gap)) if self.vouches_again => {
                     gaps.push((path.clone(), gap.clone()));
                     continue;
@@ -207,7 +210,7 @@ impl Written {
                 None => continue,
             };
             if listed_by.is_none_or(|manifest| manifest < *index) {
-                obstacles.push((path.as_path(), Warning::ListsWithdrawn { file: path.clone(), reason }));
+                obstacles.push((path.as_path(), obstacle));
             }
         }
         gaps.dedup_by(|(one, _), (other, _)| one == other);
