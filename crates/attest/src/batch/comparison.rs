@@ -162,12 +162,7 @@ impl Before {
             compare(size, &files::digest(size).map_err(Failure::from));
         }
 
-        // Evidence that an earlier run has set aside says nothing about the name.
-        let is_new = |digest: &Digest| {
-            let status = self.pasts.get(file).map(|past| past.compare(Content::File(*digest), inquiry));
-            matches!(status, None | Some(Status::New))
-        };
-        if self.heirs.contains(file) && digest.as_ref().is_ok_and(is_new) {
+        if digest.as_ref().is_ok_and(|digest| self.only_seems_new(file, digest, &replaced, inquiry)) {
             changes.note(file, Status::Changed);
         }
 
@@ -190,6 +185,22 @@ impl Before {
         changes.judge(self.refuses_changes, inquiry, reporter)?;
         let changed = self.manifests.get(file).map_or(changes.changed, |written| written.changed.clone());
         Ok(Compared { digest: digest?, changed, replaced })
+    }
+
+    /// Returns true for a file whose name has no current evidence, but which may be a damaged heir or a withdrawn file that
+    /// has returned with a change. Evidence that an earlier run has set aside says nothing else about the name.
+    fn only_seems_new(&self, file: &Path, digest: &Digest, replaced: &[Replaced], inquiry: &Inquiry) -> bool {
+        let is_heir = self.heirs.contains(file);
+        let Some(past) = self.pasts.get(file) else { return is_heir };
+        let was_withdrawn = |Replaced { earlier, .. }: &Replaced| {
+            let earlier = earlier.iter().take(1).cloned().collect();
+            let effect = inquiry.effect_of(&Replaced { file: file.into(), digest: *digest, earlier });
+            matches!(effect, Effect::Signed(_) | Effect::Skipped(Warning::SamePicture { .. }))
+        };
+        let own = replaced.iter().find(|it| self.refuses_changes && it.file == file);
+        (is_heir || own.is_some())
+            && matches!(past.compare(Content::File(*digest), inquiry), Status::New)
+            && (is_heir || (past.publications(digest).is_empty() && own.is_some_and(was_withdrawn)))
     }
 }
 
@@ -242,7 +253,6 @@ pub(super) fn compare_unsigned(
     }
     let mut moved = Vec::new();
     let mut vanished = Vec::new();
-    let mut withdrawn = HashSet::new();
     let present = if absent.is_empty() { HashSet::new() } else { hash_all(&mut selection.files) };
     for (one, fate) in absent.iter().zip(Absent::fates(&absent, &present, finder.inquiry)) {
         match fate {
@@ -252,7 +262,7 @@ pub(super) fn compare_unsigned(
                 moved.push(one.file.clone());
                 vanished.push(one);
             }
-            Absence::Withdrawn => _ = withdrawn.insert(&one.file),
+            Absence::Withdrawn => {}
             Absence::Foreign => noted.missing.push(one.file.clone()),
             Absence::Lost => {
                 changes.missing.push(one.file.clone());
@@ -274,8 +284,7 @@ pub(super) fn compare_unsigned(
     let mut failures = changes.judge_unsigned(refuses, finder.inquiry, reporter);
     failures.append(&mut selection.unreadable);
 
-    // A withdrawn file is no loss. It keeps its receipt, which shows a change if the file returns.
-    deviations.retain(|it| request.accepts_changes && request.recursive && !withdrawn.contains(&it.file));
+    deviations.retain(|_| request.accepts_changes && request.recursive);
     Others {
         failures,
         heirs: heirs(&selection.files, &vanished, &absent, finder.inquiry),

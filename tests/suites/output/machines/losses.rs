@@ -162,15 +162,32 @@ fn a_run_over_a_subfolder_signs_no_damage_after_an_earlier_one_was_settled() {
 #[test]
 fn a_withdrawn_file_that_returns_changed_is_refused_although_other_losses_were_accepted() {
     let solo = Solo::start();
-    solo.files("dir/kept dir/lost dir/bad");
+    solo.files("dir/kept dir/lost dir/bad dir/moved");
     solo.attest("-r dir -o store").success();
-    solo.run("withdraw dir/bad --reason staged --key ana.key --node {node}").success();
+    for file in ["bad", "moved"] {
+        solo.run(&format!("withdraw dir/{file} --reason staged --key ana.key --node {{node}}")).success();
+    }
     solo.remove("dir/lost");
     solo.remove("dir/bad");
+    solo.rename("dir/moved", "dir/quarantined");
     solo.attest("-r dir -o store --accept-changes").success();
+    solo.remove("dir/quarantined");
+    solo.verify("-r dir --receipts store").success();
 
-    solo.write("dir/bad", "relabelled");
-    assert_says(&solo.attest("-r dir -o store"), 1, "changed since it was last attested: dir/bad");
+    for file in ["dir/bad", "dir/moved"] {
+        solo.write(file, "relabelled");
+        assert_says(
+            &solo.attest("-r dir -o store"),
+            1,
+            &format!("changed since it was last attested: {file}"),
+        );
+        solo.remove(file);
+    }
+    solo.write("dir/lost", "another file");
+    solo.attest("-r dir -o store").success();
+    solo.write("dir/bad", "corrected");
+    solo.attest("-r dir -o store --accept-changes").success();
+    solo.attest("-r dir -o store").success();
 }
 
 #[test]
