@@ -490,12 +490,15 @@ fn write_manifests(
 
 /// Stops the batch before it publishes a file that an idle exclusion was probably meant for.
 fn refuse_near_miss(omissions: &Omissions, placed: &[(Selected, Place)]) -> Result<(), Failure> {
-    let paths = placed.iter().map(|(it, _)| it.below.join(it.file.file_name().unwrap_or_default()));
-    let Some((pattern, path)) = omissions.near_miss(&paths) else { return Ok(()) };
+    // It is too late for a name that has a receipt, and a job must go on when the thing that it excludes is gone.
+    let new = placed.iter().filter(|(_, place)| !place.path().exists());
+    let files =
+        new.map(|(it, _)| (it.file.as_path(), it.below.join(it.file.file_name().unwrap_or_default())));
+    let Some((pattern, file)) = omissions.near_miss(&files) else { return Ok(()) };
     Err(Failure::Usage(format!(
         "--exclude {pattern} doesn't match {}, so nothing was sent; a pattern is case-sensitive, and is a whole path, or \
-         a whole name such as '*.tmp'",
-        names::shown(&path)
+         a whole name such as '*.tmp'. To attest that file, leave the pattern out, or write it as a path that begins with ./",
+        names::shown(file)
     )))
 }
 

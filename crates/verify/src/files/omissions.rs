@@ -1,6 +1,8 @@
 //! Exclusions as people type them. Each is a pattern inside the named folders, and also a path from the working
 //! directory, as a shell completes it.
 
+mod loose;
+
 use std::{
     ffi::OsStr,
     path::{Path, PathBuf},
@@ -8,6 +10,7 @@ use std::{
 
 use jurat_os::files::located;
 
+use self::loose::LooseOmission;
 use crate::{
     Failure,
     files::checksums::Line,
@@ -143,17 +146,16 @@ impl Omissions {
             .map(|omission| (omission.typed.as_str(), omission.exists))
     }
 
-    /// Returns an exclusion that had no effect, with one of these relative paths that it was probably meant for.
-    pub fn near_miss(&self, paths: &(impl Iterator<Item = PathBuf> + Clone)) -> Option<(&str, PathBuf)> {
+    /// Returns an exclusion that had no effect, with a file that it was probably meant for. Each file comes with its path
+    /// inside the named folder.
+    pub fn near_miss<'a>(
+        &self,
+        files: &(impl Iterator<Item = (&'a Path, PathBuf)> + Clone),
+    ) -> Option<(&str, &'a Path)> {
         self.0.iter().filter(|omission| !omission.is_used).find_map(|omission| {
-            let loose = omission.loosened();
-            let is_meant = |path: &PathBuf| {
-                let path = paths::spell(path).to_lowercase();
-                let starts = path.match_indices('/').map(|(slash, _)| slash + 1);
-                let depths = if omission.is_anchored() { 0 } else { usize::MAX };
-                loose.cover(&path) || starts.take(depths).any(|start| loose.cover(&path[start..]))
-            };
-            Some((omission.typed.as_str(), paths.clone().find(is_meant)?))
+            let loose = LooseOmission::of(omission);
+            let (file, _) = files.clone().find(|(file, inner)| loose.cover(file, inner))?;
+            Some((omission.typed.as_str(), file))
         })
     }
 }
@@ -179,27 +181,6 @@ impl Omission {
             path.extend(rest.split('/').flat_map(glob::Pattern::new).map(Part::Wildcard));
         }
         Ok(Self { typed: typed.into(), pattern, path, exists, is_used: false })
-    }
-
-    /// Returns the pattern as other tools may read it: in any case, as an extension, or with a choice in braces.
-    fn loosened(&self) -> Exclusions {
-        let text = self.pattern.texts().concat().to_lowercase();
-        let extension = text.strip_prefix('.').unwrap_or(&text);
-        let mut texts =
-            Vec::from_iter(extension.chars().all(char::is_alphanumeric).then(|| format!("*.{extension}")));
-        if let Some((start, rest)) = text.split_once('{')
-            && let Some((choices, end)) = rest.split_once('}')
-        {
-            texts.extend(choices.split(',').map(|choice| format!("{start}{choice}{end}")));
-        }
-        texts.push(text);
-        texts.retain(|text| Exclusions::new(vec![text.clone()]).is_ok());
-        Exclusions::new(texts).unwrap_or_default()
-    }
-
-    /// Returns true if the text says that it begins at the top of a folder.
-    fn is_anchored(&self) -> bool {
-        self.pattern.texts().concat().starts_with('/')
     }
 
     /// Returns the rest of the path, if it leads into a folder.

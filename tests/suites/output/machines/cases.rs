@@ -33,18 +33,21 @@ fn an_exclusion_that_cannot_mean_what_was_typed_stops_the_run_and_an_idle_one_wa
             assert_says(&solo.attest(&format!("{mode} dir --exclude {patterns}")), 2, words);
         }
     }
-    solo.files("dir/old/notes/e");
-    for pattern in ["raw", ".raw", "*.RAW", "*.{tmp,xmp}", "notes/e", "OLD"] {
+    solo.files("dir/old/notes/e dir/f.tar.gz dir/repo.git/HEAD");
+    let absolute = format!("{}/dir/Old", solo.path().canonicalize().unwrap().display());
+    let names = ["raw", ".raw", ".tar.gz", "*.RAW", "*.{tmp,xmp}", "notes/e", "OLD"];
+    for pattern in names.into_iter().chain(["dir/Old", "./dir/*.{tmp,xmp}", &absolute]) {
         assert_says(&solo.attest(&format!("-r dir --exclude {pattern}")), 2, "doesn't match");
     }
     assert_eq!(log_size(&solo), 0);
 
     let beside_another = "*.RAW --exclude *.raw";
-    for pattern in
-        ["*.tmp", "~$*", "$RECYCLE.BIN", ".*.swp", "./old/e", "./notes/e", "aw", "DIR", beside_another]
-    {
-        assert_says(&solo.attest(&format!("-r dir --exclude {pattern}")), 0, "has no effect");
+    let names = ["*.tmp", "~$*", "$RECYCLE.BIN", ".*.swp", "aw", "DIR", ".git", "raw/", beside_another];
+    // Each run has a store of its own, so that its files are new.
+    for (store, pattern) in names.into_iter().chain(["./old/e", "./notes/e", "./raw"]).enumerate() {
+        assert_says(&solo.attest(&format!("-r dir -o {store} --exclude {pattern}")), 0, "has no effect");
     }
+    assert_says(&solo.attest("-r dir -o 0 --exclude raw"), 0, "has no effect");
 }
 
 #[test]
