@@ -43,11 +43,27 @@ fn a_second_node_shows_the_withdrawn_copy_that_the_first_hides() {
             (scene.run("writer", "attest --manifest release").code, failing.submissions()),
             (Some(3), 0)
         );
+        let file = format!("other-{}", response.len());
+        scene.write(&file, &file);
+        let run = scene.run("writer", &format!("attest --private {file} --vouch-again"));
+        assert!(run.success().stderr.contains("may vouch for a withdrawn file"), "{run:?}");
     }
 
     scene.pin("writer", &[&old.url]);
     let run = scene.run("writer", "attest --manifest release");
     assert!(run.success().stderr.contains("may vouch for a withdrawn file"), "{run:?}");
+}
+
+#[test]
+fn a_withdrawn_empty_file_stops_only_a_manifest_that_has_its_receipt() {
+    let scene = Scene::new();
+    for file in ["uploads/broken", "project/.gitkeep"] {
+        scene.write(file, "");
+    }
+    scene.run("desk", "attest uploads/broken").success();
+    scene.run("desk", "withdraw uploads/broken --reason empty").success();
+    assert_eq!(scene.run("desk", "attest --manifest uploads").code, Some(1));
+    scene.run("desk", "attest --manifest project").success();
 }
 
 #[test]

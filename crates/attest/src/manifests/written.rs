@@ -129,12 +129,18 @@ impl Written {
         let mut found = inquiry.retractions(&contents)?;
 
         // The list goes first. Its responses are cached, so the reading below sends no request that singles out a file.
-        let unasked = unreceipted.iter().chain(&unnamed).map(|it| it.digest);
+        // All empty files have one digest, so without a receipt nothing says that this is the withdrawn one.
+        let empty = Digest::of(b"");
+        let unasked = unreceipted.iter().filter(|it| it.digest != empty).chain(&unnamed).map(|it| it.digest);
         let unasked: BTreeSet<_> = unasked.filter(|it| !contents.contains(it)).collect();
-        let listed = inquiry.retractions_by_listing(&unasked, self.is_private)?.unwrap_or_else(|| {
-            reporter.warn(Warning::NotChecked { files: vec![self.root.clone()], reason: NO_LIST.into() });
+        let unchecked = |reason: String| {
+            reporter.warn(Warning::NotChecked { files: vec![self.root.clone()], reason });
             BTreeMap::new()
-        });
+        };
+        let listed = match inquiry.retractions_by_listing(&unasked, self.is_private) {
+            Err(failure) if self.vouches_again && failure.is_inconclusive() => unchecked(failure.to_string()),
+            listed => listed?.unwrap_or_else(|| unchecked(NO_LIST.into())),
+        };
         if let Some((start, _)) = unnamed.iter().filter_map(|it| it.first()).min() {
             found.extend(
                 inquiry.retractions_by_reading(&unnamed.iter().map(|it| it.digest).collect(), start)?,
