@@ -29,16 +29,29 @@ export async function redactionAbout(sha256, index, item, tiles) {
   if (!standIn.isAbout(sha256)) return null;
   if (standIn.isWithheld) return withheld(index, fromUtf8(standIn.cause) ?? "");
 
-  const reader = new Reader(standIn.cause, "registry");
-  const decision = reader.u64();
-  if (decision >= tiles.size) {
+  const { decision, isProven } = await decisionOn(standIn, tiles);
+  if (!isProven) {
     return withheld(index, `the source names decision ${decision}, which its checkpoint does not prove`);
   }
-  await tiles.prove(decision, concat(DECISION, reader.bytes(32), standIn.tombstone));
-
   const reason = `erased by decision ${decision}`;
   return { index: Number(index), decision: Number(decision), reason, fingerprint: standIn.fingerprint };
 }
+
+/**
+ * Proves the decision that erased an entry, unless it is past the checkpoint.
+ * @param {{ cause: Uint8Array, tombstone: Uint8Array }} standIn
+ * @param {Tiles} tiles
+ */
+export async function decisionOn({ cause, tombstone }, tiles) {
+  const reader = new Reader(cause, "registry");
+  const decision = reader.u64();
+  const isProven = decision < tiles.size;
+  if (isProven) await tiles.prove(decision, concat(DECISION, reader.bytes(32), tombstone));
+  return { decision, isProven };
+}
+
+/** Returns a file's key in the subject map. @param {string} sha256 */
+export const mapKeyOf = (sha256) => hex(hash([0x13], parseHexHash(sha256) ?? []));
 
 /**
  * Returns the leaf that proves a stand-in: that of its decision or, if it is only withheld, the entry's own.
@@ -81,7 +94,7 @@ export function readStandIn(item) {
     cause: reader.rest,
     files: keys.length,
     /** @param {string} sha256 */
-    isAbout: (sha256) => keys.includes(hex(hash([0x13], parseHexHash(sha256) ?? []))),
+    isAbout: (sha256) => keys.includes(mapKeyOf(sha256)),
   };
 }
 

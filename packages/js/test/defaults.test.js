@@ -166,6 +166,16 @@ describe("a writer's defaults", { skip }, () => {
     assert.equal(notices[0].kind, "not-checked");
   });
 
+  test("a private statement needs a fresh list, and revives no file whose entry is erased", async (t) => {
+    await log.erase([(await sign("unlawful", {}, night)).verdict.index]);
+    await assert.rejects(sign("unlawful", { private: true }), { check: "withdrawn", message: /erased/ });
+    await sign("lawful", { private: true });
+
+    const later = Date.now() + 3 * 86_400_000;
+    t.mock.method(Date, "now", () => later);
+    await assert.rejects(sign("days later", { private: true }), /stale/);
+  });
+
   test("a forged list of withdrawn statements confirms no guess about a private file", async (t) => {
     const subjects = [{ digest: { sha256: await digest("guessed") } }];
     const signedBy = (key) => parseAttestation(Buffer.from(new Writer(key).sign(subjects, "urn:plain", {}).envelope));

@@ -147,6 +147,14 @@ class Defaults(unittest.TestCase):
         self.assertEqual(self.sign(b"recalled", private=True, vouch_again=True).notices, ())
         self.assertEqual(sign(self.log.proxy("kind=withdrawn", lambda _: 400)).notices[0].kind, "not-checked")
 
+    def test_a_private_statement_needs_a_fresh_list_and_revives_no_file_whose_entry_is_erased(self):
+        list(self.log.erase(self.sign(b"unlawful", self.night).verdict.index))
+        with self.assertRaisesRegex(jurat.Failure, "erased"):
+            self.sign(b"unlawful", private=True)
+        self.sign(b"lawful", private=True)
+        with mock.patch("jurat._gaps.is_stale", return_value=True), self.assertRaisesRegex(jurat.Failure, "stale"):
+            self.sign(b"days later", private=True)
+
     def test_a_forged_list_of_withdrawn_statements_confirms_no_guess_about_a_private_file(self):
         def entry_by(key, signature=None):
             envelope = sign(hashlib.sha256(b"guessed").hexdigest(), None, key, "urn:plain", {}).envelope

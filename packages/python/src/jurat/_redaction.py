@@ -33,28 +33,42 @@ def redaction_about(digest: str, index: int, item: bytes, tiles: Tiles, size: in
         return None
     reader = Reader(item[2:], "registry")
     signer, keys = _read_tombstone(reader, index)
-    tombstone = reader.since(0)
-    if _key_of(digest) not in keys:
+    if map_key_of(digest) not in keys:
         return None
     if item.startswith(WITHHELD):
         return _withheld(index, from_utf8(reader.rest()) or "")
 
-    decision = reader.number(8)
+    decision = _prove_decision(reader, tiles, size)
     if decision >= size:
         return _withheld(index, f"the source names decision {decision}, which its checkpoint does not prove")
-    tiles.prove(decision, DECISION + reader.take(32) + tombstone)
-
     reason = f"erased by decision {decision}"
     return Redacted(index=index, reason=reason, decision=decision, fingerprint=fingerprint(signer.hex()))
+
+
+def erased_keys(item: bytes, tiles: Tiles, size: int) -> list[bytes]:
+    """The keys in the subject map of an erased entry's files, if the decision is proven."""
+    reader = Reader(item[2:], "registry")
+    _, keys = _read_tombstone(reader, int.from_bytes(item[2:10], "big"))
+    return keys if _prove_decision(reader, tiles, size) < size else []
+
+
+def _prove_decision(reader: Reader, tiles: Tiles, size: int) -> int:
+    """Reads the decision that follows a tombstone, and proves it unless it is past the checkpoint."""
+    tombstone = reader.since(0)
+    decision = reader.number(8)
+    if decision < size:
+        tiles.prove(decision, DECISION + reader.take(32) + tombstone)
+    return decision
 
 
 def is_other_photo(stand_in: bytes, index: int, original: str) -> bool:
     """Whether a stand-in has several files, but not this original."""
     _, keys = _read_tombstone(Reader(stand_in[2:], "registry"), index)
-    return len(keys) > 1 and _key_of(original) not in keys
+    return len(keys) > 1 and map_key_of(original) not in keys
 
 
-def _key_of(digest: str) -> bytes:
+def map_key_of(digest: str) -> bytes:
+    """A file's key in the subject map."""
     return sha256(b"\x13", bytes.fromhex(digest))
 
 
