@@ -48,13 +48,30 @@ fn a_public_log_needs_its_current_key_and_withheld_entries_on_another_disk() {
     run(&format!("jurat backup {OLD} mnt/jurat/paper-backups/first"));
     assert_eq!(finding(&guide, OLD), None);
 
+    let withhold = |file: &str| {
+        format!(
+            "echo {file} > {file}; jurat attest {file} --key desk.key --node $URL
+             jurat log withhold {OLD} $(sed -n 's/^index //p' {file}.jurat) --reason order --json > {file}.json"
+        )
+    };
     run(&format!(
-        "echo libel > libel; jurat attest libel --key desk.key --node $URL
-         jurat log withhold {OLD} $(sed -n 's/^index //p' libel.jurat) --reason order; jurat backup {OLD} near-2"
+        "mv mnt/jurat/paper-backups mnt/jurat/away; {}
+         mv mnt/jurat/away mnt/jurat/paper-backups; jurat backup {OLD} near-2",
+        withhold("libel")
     ));
     assert!(lacks(OLD, "on another disk has the withheld entry"));
     run(&format!("jurat backup {OLD} mnt/jurat/paper-backups/second"));
     assert_eq!(finding(&guide, OLD), None);
+
+    // With its folder on the second disk, the command makes the backup.
+    run(&withhold("slander"));
+    assert_eq!(finding(&guide, OLD), None);
+    let result: serde_json::Value =
+        serde_json::from_slice(&fs::read(guide.path("slander.json")).unwrap()).unwrap();
+    let newest = run("ls -dt mnt/jurat/paper-backups/* | head -n 1");
+    let saved =
+        run(&format!("jurat log entry {} --log {}/backup-log --json", result["index"], newest.trim()));
+    assert!(saved.contains("desk"), "{saved}");
 
     run(&format!(
         "jurat council replace {NEW} --member paper --name paper --council $URL --from {OLD} --key spare.key \

@@ -33,7 +33,12 @@ pub(crate) enum Command {
     Withhold(withhold::Arguments),
 }
 
-pub(crate) fn run(context: &Context, command: &Command, output: Output) -> Result<(), Failure> {
+pub(crate) fn run(
+    context: &Context,
+    command: &Command,
+    back_up: withhold::BackUp,
+    output: Output,
+) -> Result<(), Failure> {
     match command {
         Command::Tail(arguments) => tail::run(context, arguments, output),
         Command::Entry(arguments) => entry::run(context, arguments, output),
@@ -43,6 +48,6 @@ pub(crate) fn run(context: &Context, command: &Command, output: Output) -> Resul
         Command::Export(arguments) => export::run(context, arguments, output),
         Command::Import(arguments) => import::run(context, arguments, output),
         Command::Prune(arguments) => prune::run(arguments, output),
-        Command::Withhold(arguments) => withhold::run(arguments, output),
+        Command::Withhold(arguments) => withhold::run(arguments, back_up, output),
     }
 }
