@@ -157,7 +157,7 @@ pub fn main() -> ExitCode {
         Command::Status(arguments) => node::status::run(context, arguments, output),
         Command::Doctor(arguments) => node::doctor::run(arguments, output),
         Command::Backup(arguments) => node::backup::run(arguments, output),
-        Command::Log(command) => logs::log::run(context, command, node::backup::save_on_second_disk, output),
+        Command::Log(command) => logs::log::run(context, command, output),
         Command::Hashcash(command) => mail::hashcash::run(command, output),
         Command::Witness(command) => logs::witness::run(context, command, output),
         Command::Mirror(command) => logs::mirror::run(command, output),

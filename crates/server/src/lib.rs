@@ -36,8 +36,7 @@ pub use mirror::{Getter, LogShown, MAX_MIRRORS, Peers as LogPeers, PeersError, S
 pub use mirror_server::{serve_mirrors, sync_mirrors};
 pub use problems::{
     Needs, Position, RETRACTION, Safeguards, Upkeep, backup_command, complete_problem, completed,
-    free_federation, place_of_next_backup, problem_of_copy_disk, problem_of_disk, problems_of_registry,
-    registration_of,
+    free_federation, problem_of_copy_disk, problem_of_disk, problems_of_registry, registration_of,
 };
 pub use search::{MAX_SEARCH_RESULTS, Search, search};
 pub use sockets::Listening;

@@ -23,7 +23,7 @@ use tracing::{info, warn};
 pub use self::{
     commands::{complete_problem, completed},
     of_registry::{Upkeep, free_federation, problems_of_registry, registration_of},
-    safeguards::{Needs, Position, RETRACTION, Safeguards, backup_command, place_of_next_backup},
+    safeguards::{Needs, Position, RETRACTION, Safeguards, backup_command},
 };
 pub(crate) use self::{
     hung_disk::DiskWatch,

@@ -50,7 +50,7 @@ fn a_public_log_needs_its_current_key_and_withheld_entries_on_another_disk() {
 
     let withhold = |file: &str| {
         format!(
-            "echo {file} > {file}; jurat attest {file} --key desk.key --node $URL
+            "echo {file} > {file}; jurat attest {file} --key desk.key --node $URL; jurat backup {OLD} {file}.backup
              jurat log withhold {OLD} $(sed -n 's/^index //p' {file}.jurat) --reason order --json > {file}.json"
         )
     };
@@ -63,7 +63,7 @@ fn a_public_log_needs_its_current_key_and_withheld_entries_on_another_disk() {
     run(&format!("jurat backup {OLD} mnt/jurat/paper-backups/second"));
     assert_eq!(finding(&guide, OLD), None);
 
-    // With its folder on the second disk, the command makes the backup.
+    // With its folder on the second disk, the command makes the backup, although one on its own disk has the entry.
     run(&withhold("slander"));
     assert_eq!(finding(&guide, OLD), None);
     let result: serde_json::Value =
@@ -72,6 +72,8 @@ fn a_public_log_needs_its_current_key_and_withheld_entries_on_another_disk() {
     let saved =
         run(&format!("jurat log entry {} --log {}/backup-log --json", result["index"], newest.trim()));
     assert!(saved.contains("desk"), "{saved}");
+    // The timer deletes only backups with such names.
+    assert_eq!(run("ls -d mnt/jurat/paper-backups/????-??-??T??????Z"), newest);
 
     run(&format!(
         "jurat council replace {NEW} --member paper --name paper --council $URL --from {OLD} --key spare.key \

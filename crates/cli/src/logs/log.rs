@@ -33,12 +33,7 @@ pub(crate) enum Command {
     Withhold(withhold::Arguments),
 }
 
-pub(crate) fn run(
-    context: &Context,
-    command: &Command,
-    back_up: withhold::BackUp,
-    output: Output,
-) -> Result<(), Failure> {
+pub(crate) fn run(context: &Context, command: &Command, output: Output) -> Result<(), Failure> {
     match command {
         Command::Tail(arguments) => tail::run(context, arguments, output),
         Command::Entry(arguments) => entry::run(context, arguments, output),
@@ -48,6 +43,6 @@ pub(crate) fn run(
         Command::Export(arguments) => export::run(context, arguments, output),
         Command::Import(arguments) => import::run(context, arguments, output),
         Command::Prune(arguments) => prune::run(arguments, output),
-        Command::Withhold(arguments) => withhold::run(arguments, back_up, output),
+        Command::Withhold(arguments) => withhold::run(arguments, output),
     }
 }

@@ -22,10 +22,9 @@ use jurat_client::time::rfc3339;
 use jurat_config::{
     Config, LastBackup, Restored, is_same_disk,
     layout::{BACKUP_LOG, FROM_BACKUP, Setting, VARIABLES},
-    place_of_backups,
 };
 use jurat_engine::DiskSpace;
-use jurat_server::{place_of_next_backup, problem_of_copy_disk};
+use jurat_server::problem_of_copy_disk;
 use jurat_store::{DataDir, StdFs};
 use jurat_text::{Command, names};
 use serde::Serialize;
@@ -100,42 +99,13 @@ pub(crate) struct Saved {
 }
 
 pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let settings = Settings::read(&arguments.dir)?;
-    let node = NodeDir::confirmed(&arguments.dir)?;
-    let (saved, is_first) = save(arguments, settings, &node, output)?;
-    output.result(&saved, || describe(&saved));
-    if is_first && let Some(left) = council::steps_after_backup(&node) {
-        output.say(&steps::describe(&left));
-    }
-    Ok(())
-}
-
-/// Backs a node up on its second disk, and returns the backup's directory. A backup has the node's key, so it goes only
-/// into the folder of the daily ones, and only if that exists.
-pub(crate) fn save_on_second_disk(dir: &Path, output: Output) -> Result<Option<PathBuf>, Failure> {
-    let node = NodeDir::confirmed(dir)?;
-    if !place_of_backups(dir).is_some_and(|folder| folder.is_dir() && !is_on_own_disk(&folder, &node.config))
-    {
-        return Ok(None);
-    }
-    let out = place_of_next_backup(dir);
-    let arguments = Arguments { dir: dir.into(), out, new_passphrase_file: None, passphrase_file: None };
-    let (saved, _) = save(&arguments, Settings::read(dir)?, &node, output)?;
-    Ok(Some(saved.dir))
-}
-
-/// Makes a backup. Also returns true if it is the first one with the node's seat.
-fn save(
-    arguments: &Arguments,
-    settings: Settings,
-    node: &NodeDir,
-    output: Output,
-) -> Result<(Saved, bool), Failure> {
     let Arguments { dir, out, .. } = arguments;
+    let settings = Settings::read(dir)?;
+    let node = NodeDir::confirmed(dir)?;
     let config = &node.config;
     Restored::check(config)
         .map_err(|error| Failure::Local(advice::for_directory(&error.to_string(), dir)))?;
-    timer::prepare_folder(node, out, output);
+    timer::prepare_folder(&node, out, output);
     check_place(config, out)?;
 
     let mut key = KeyText::read(&config.key)?;
@@ -161,12 +131,12 @@ fn save(
         "{time}\nThis is a backup. To restore the node, run 'jurat council rejoin' on a copy of it.\n{}\n",
         made_from(dir)
     );
-    let copied = copy_settings(settings, node, staging.path())?;
+    let copied = copy_settings(settings, &node, staging.path())?;
     if config.follow.is_none() {
         let history = kept_history(&copied)?;
         if history.council().size() == 1 {
             let network = history.genesis().network();
-            let log = SoloLog { node, network, interruption: &interruption };
+            let log = SoloLog { node: &node, network, interruption: &interruption };
             log.copy(&staging.path().join(BACKUP_LOG), output)?;
         }
     }
@@ -189,7 +159,7 @@ fn save(
     // A newcomer's backup doesn't know of its seat yet.
     if config.follow.is_none()
         && (examined.log.is_some() || !examined.lacks_seat)
-        && let Err(failure) = record_new(node, out, examined.log.map(|log| log.size), made)
+        && let Err(failure) = record_new(&node, out, examined.log.map(|log| log.size), made)
     {
         output.complain(&format!("warning: the node won't know of this backup: {failure}"));
     }
@@ -209,7 +179,11 @@ fn save(
         key_checked: examined.key != KeyState::Unopened,
         log_size: examined.log.map(|log| log.size),
     };
-    Ok((saved, is_first))
+    output.result(&saved, || describe(&saved));
+    if is_first && let Some(left) = council::steps_after_backup(&node) {
+        output.say(&steps::describe(&left));
+    }
+    Ok(())
 }
 
 /// Returns the problem of a published copy in a directory whose disk is low.

@@ -26,7 +26,7 @@ use jurat_engine::DiskSpace;
 use jurat_log::LeafIndex;
 use jurat_text::Command;
 
-pub use self::backups::{backup_command, place_of_next_backup};
+pub use self::backups::backup_command;
 use super::problem_of_copy_disk;
 
 /// The name of the check under which a solo log's safeguards are listed.

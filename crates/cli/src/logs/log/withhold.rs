@@ -1,5 +1,7 @@
 //! `jurat log withhold`
 
+mod backup;
+
 use std::{
     fs::File,
     path::{Path, PathBuf},
@@ -7,7 +9,6 @@ use std::{
 };
 
 use clap::Args;
-use jurat_api::Trouble;
 use jurat_backup::{WITHHOLDING_CHECK, checksums::write_withheld};
 use jurat_config::{Config, Withheld, layout};
 use jurat_log::{
@@ -20,7 +21,6 @@ use serde::Serialize;
 use crate::{
     Failure,
     shared::{
-        advice,
         client::Client,
         files,
         log_source::{LogArguments, redactions::warn_of_tile_readers, stored_log},
@@ -35,9 +35,6 @@ use crate::{
 const COPY_TIMEOUT: Duration = Duration::from_secs(30);
 const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 const POLL: Duration = Duration::from_millis(100);
-
-/// Backs up the node in a directory, if it has a place for that, and returns the backup's directory.
-pub(crate) type BackUp = fn(&Path, Output) -> Result<Option<PathBuf>, Failure>;
 
 /// Stop serving one entry from your node and its published copy, with a public reason
 #[derive(Debug, Args)]
@@ -78,7 +75,7 @@ fn reason(text: &str) -> Result<String, String> {
         .ok_or_else(|| format!("a reason is one line of 1 to {MAX_REASON_BYTES} bytes"))
 }
 
-pub(super) fn run(arguments: &Arguments, back_up: BackUp, output: Output) -> Result<(), Failure> {
+pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let Arguments { dir, index, reason, undo } = arguments;
     let node = NodeDir::confirmed(dir)?;
     let config = node.config.clone();
@@ -101,7 +98,7 @@ pub(super) fn run(arguments: &Arguments, back_up: BackUp, output: Output) -> Res
             "warning: followers and guests that lack entry {index} stop copying the log, and those guests can't use their gates. \
              They continue if you erase the entry: docs/withholding.md, \"Erasing\""
         ));
-        keep_restorable(&node, dir, *index, back_up, output);
+        backup::keep_restorable(&node, *index, output);
     }
 
     if node.is_running() || node.status().is_some() {
@@ -119,27 +116,6 @@ pub(super) fn run(arguments: &Arguments, back_up: BackUp, output: Output) -> Res
         },
     );
     Ok(())
-}
-
-/// Puts a solo log's withheld entry into a backup, since the published copy loses it and a restore would stop there. The
-/// withholding may be urgent, so it stays even if that fails.
-fn keep_restorable(node: &NodeDir, dir: &Path, index: LeafIndex, back_up: BackUp, output: Output) {
-    let problem = || node.safeguards().and_then(|safeguards| safeguards.of_withheld(index));
-    if problem().is_some() {
-        match back_up(dir, output) {
-            Ok(Some(backup)) => {
-                output.complain(&format!(
-                    "a restore needs the entry, so it is in the new backup {}",
-                    names::shown(&backup)
-                ));
-            }
-            Ok(None) => {}
-            Err(failure) => output.complain(&format!("warning: {failure}")),
-        }
-    }
-    if let Some(Trouble { found, advice, .. }) = problem() {
-        output.complain(&format!("warning: {found}: {}", advice::for_directory(&advice, dir)));
-    }
 }
 
 /// Withholds an entry, or releases it if there is no reason. The node's publisher needs the same lock, so nothing that may

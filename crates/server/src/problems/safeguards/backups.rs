@@ -166,8 +166,7 @@ pub fn backup_command(dir: &Path) -> Command {
 }
 
 /// Returns a free place for a node's backup: on the second disk, or else in the current directory.
-#[must_use]
-pub fn place_of_next_backup(dir: &Path) -> PathBuf {
+fn place_of_next_backup(dir: &Path) -> PathBuf {
     // The command may run in another directory than this process, where only the time makes a name free.
     let dated = || format!("backup-{}", rfc3339_seconds(unix_millis() / 1_000).replace(':', "")).into();
     let first: PathBuf = place_of_backups(dir).map_or_else(dated, |folder| folder.join("first"));
