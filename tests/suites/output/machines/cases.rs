@@ -35,7 +35,7 @@ fn an_exclusion_that_cannot_mean_what_was_typed_stops_the_run_and_an_idle_one_wa
     }
     solo.files("dir/old/notes/e dir/f.tar.gz dir/repo.git/HEAD");
     let absolute = format!("{}/dir/Old", solo.path().canonicalize().unwrap().display());
-    let names = ["raw", ".raw", ".tar.gz", "*.RAW", "*.{tmp,xmp}", "notes/e", "OLD"];
+    let names = ["raw", ".raw", ".tar.gz", "*.RAW", "*.{tmp,xmp}", "*.tmp,*.xmp", "notes/e", "OLD"];
     for pattern in names.into_iter().chain(["dir/Old", "./dir/*.{tmp,xmp}", &absolute]) {
         assert_says(&solo.attest(&format!("-r dir --exclude {pattern}")), 2, "doesn't match");
     }
@@ -43,8 +43,10 @@ fn an_exclusion_that_cannot_mean_what_was_typed_stops_the_run_and_an_idle_one_wa
 
     let beside_another = "*.RAW --exclude *.raw";
     let names = ["*.tmp", "~$*", "$RECYCLE.BIN", ".*.swp", "aw", "DIR", ".git", "raw/", beside_another];
+    let top = absolute.split('/').nth(1).unwrap();
+    let paths = ["./old/e", "./notes/e", "./raw", "/dir", &format!("./{top}"), &format!("{top}/*")];
     // Each run has a store of its own, so that its files are new.
-    for (store, pattern) in names.into_iter().chain(["./old/e", "./notes/e", "./raw"]).enumerate() {
+    for (store, pattern) in names.into_iter().chain(paths).enumerate() {
         assert_says(&solo.attest(&format!("-r dir -o {store} --exclude {pattern}")), 0, "has no effect");
     }
     assert_says(&solo.attest("-r dir -o 0 --exclude raw"), 0, "has no effect");

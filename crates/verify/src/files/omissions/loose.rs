@@ -1,4 +1,4 @@
-//! Exclusions as other tools may read them: in any case, at any depth, as an extension, or with a choice in braces.
+//! Exclusions as other tools may read them: in any case, at any depth, as an extension, or as a list or a choice in braces.
 
 use std::path::{self, Path, PathBuf};
 
@@ -12,7 +12,7 @@ pub(super) struct LooseOmission {
     extension: Option<String>,
     /// True if the text says that it begins at the top of a folder.
     is_anchored: bool,
-    /// The working directory, if the text may be a path.
+    /// The directory from which the text starts, if it may be a path.
     start: Option<PathBuf>,
 }
 
@@ -29,12 +29,18 @@ impl LooseOmission {
         {
             texts.extend(choices.split(',').map(|choice| format!("{start}{choice}{end}")));
         }
+        texts.extend(text.split([',', ' ']).filter(|part| part.starts_with("*.")).map(String::from));
         texts.retain(|text| Exclusions::new(vec![text.clone()]).is_ok());
+        // With one name, a leading slash means the top of the named folder.
+        let start = match omission.typed.trim_end_matches(['/', '*']).strip_prefix('/') {
+            Some(path) => path.contains('/').then(|| "/".into()),
+            None => path::absolute(".").ok(),
+        };
         Self {
             patterns: Exclusions::new(texts).unwrap_or_default(),
             extension: is_extension.then(|| format!(".{bare}")),
             is_anchored: text.starts_with('/'),
-            start: path::absolute(".").ok().filter(|_| text.contains('/')),
+            start: start.filter(|_| text.contains('/')),
         }
     }
 
@@ -51,8 +57,7 @@ impl LooseOmission {
     fn cover_as_path(&self, file: &Path) -> bool {
         let Some(start) = &self.start else { return false };
         let Ok(whole) = path::absolute(file) else { return false };
-        let forms = [whole.strip_prefix(start), whole.strip_prefix("/")];
-        forms.into_iter().flatten().any(|path| self.patterns.cover(&lower_case(path)))
+        whole.strip_prefix(start).is_ok_and(|path| self.patterns.cover(&lower_case(path)))
     }
 }
 
