@@ -29,7 +29,7 @@ pub(crate) use self::{
 use crate::{Digest, Event, Failure, Flaw, Warning, event::Reporter, trust::Inquiry, warning::MAX_NAMED};
 
 /// The advice for a file that a run with `--accept-changes` wouldn't sign either.
-const NEVER_SIGNED: &str = "not attested: restore it, or name it in --exclude";
+const NEVER_SIGNED: &str = "not attested: remove it, restore it, or name it in --exclude";
 
 /// The result of comparing a name with its evidence.
 #[derive(Clone)]

@@ -382,8 +382,8 @@ pub enum Warning {
     /// A manifest, or a file that only manifests have vouched for, was not attested. The node doesn't show the earlier
     /// statements, as after pruning or an erasure, and no receipt at hand is proven to stand.
     #[error(
-        "skipped: {} may be withdrawn: can't look up what became of its earlier statement: {reason}; name a node that \
-         has the whole log, or attest the file or its manifest alone with --vouch-again",
+        "skipped: {} may be withdrawn: can't look up what became of its earlier statement: {reason}; unless that is erased, \
+         name a node that has the whole log. Otherwise attest the file or its manifest alone with --vouch-again",
         shown(file)
     )]
     #[non_exhaustive]
