@@ -12,7 +12,7 @@ use jurat_api::time::{parse_rfc3339, rfc3339};
 use tracing::warn;
 
 use super::{
-    layout::LAST_BACKUP,
+    layout::{LAST_BACKUP, SETTINGS},
     replacement::{Kind, replace},
 };
 use crate::{Config, config::read_bounded};
@@ -43,6 +43,14 @@ pub struct BackupRecord {
     pub made: Option<u64>,
     /// The directory of the last backup on another disk, or else of the last backup.
     pub place: Option<PathBuf>,
+}
+
+impl BackupRecord {
+    /// Returns true if the recorded backup is known to be gone. Only its maker can enter one, so a refusal proves nothing.
+    #[must_use]
+    pub fn has_vanished(&self) -> bool {
+        self.place.as_ref().is_some_and(|place| matches!(place.join(SETTINGS).try_exists(), Ok(false)))
+    }
 }
 
 impl fmt::Display for BackupRecord {

@@ -10,7 +10,7 @@ use jurat_api::{
     Urgency::{self, Note, Warning},
     time::rfc3339_seconds,
 };
-use jurat_config::{BackupRecord, LastBackup, Service, is_same_disk, layout::SETTINGS, place_of_backups};
+use jurat_config::{BackupRecord, LastBackup, Service, is_same_disk, place_of_backups};
 use jurat_engine::unix_millis;
 use jurat_log::LeafIndex;
 use jurat_text::Command;
@@ -123,10 +123,8 @@ impl Safeguards<'_> {
 
     /// Checks that the recorded backup is still there, if one is required.
     pub(super) fn vanished_backup(&self) -> Option<Trouble> {
-        let place = LastBackup::of(self.config).read()?.place?;
-        // Only its maker can enter a backup, so a refusal proves nothing.
-        let is_gone = matches!(place.join(SETTINGS).try_exists(), Ok(false));
-        (is_gone && self.urgency() == Warning).then(|| {
+        let place = LastBackup::of(self.config).read().filter(BackupRecord::has_vanished)?.place?;
+        (self.urgency() == Warning).then(|| {
             let advice = format!("mount its disk, or {}", self.new_backup(&self.way_out()));
             Warning.of("backup", format!("the backup {} has vanished", place.display()), advice)
         })

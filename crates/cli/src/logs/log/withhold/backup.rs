@@ -8,7 +8,7 @@ use std::{
 };
 
 use jurat_api::{Trouble, time::rfc3339_seconds};
-use jurat_config::{LastBackup, is_same_disk, layout::SETTINGS, place_of_backups};
+use jurat_config::{LastBackup, is_same_disk, place_of_backups};
 use jurat_log::LeafIndex;
 use jurat_text::names;
 
@@ -38,11 +38,9 @@ pub(super) fn keep_restorable(node: &NodeDir, index: LeafIndex, output: Output) 
 }
 
 fn is_saved(node: &NodeDir, index: LeafIndex) -> bool {
-    LastBackup::of(&node.config).read().is_some_and(|record| {
-        // Only its maker can enter a backup, so a refusal proves nothing.
-        let is_there = |place: PathBuf| !matches!(place.join(SETTINGS).try_exists(), Ok(false));
-        record.off_disk > Some(index.value()) && record.place.is_some_and(is_there)
-    })
+    LastBackup::of(&node.config)
+        .read()
+        .is_some_and(|record| record.off_disk > Some(index.value()) && !record.has_vanished())
 }
 
 /// Makes a backup as the packaged timer does, with its kind of name and as the folder's owner. The timer then deletes it
