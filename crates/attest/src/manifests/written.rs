@@ -128,7 +128,6 @@ impl Written {
         contents.extend(self.earlier.iter().map(|(_, content)| *content));
         let mut found = inquiry.retractions(&contents)?;
 
-        // The list goes first. Its responses are cached, so the reading below sends no request that singles out a file.
         // All empty files have one digest, so without a receipt nothing says that this is the withdrawn one.
         let empty = Digest::of(b"");
         let unasked = unreceipted.iter().filter(|it| it.digest != empty).chain(&unnamed).map(|it| it.digest);
@@ -137,6 +136,7 @@ impl Written {
             reporter.warn(Warning::NotChecked { files: vec![self.root.clone()], reason });
             BTreeMap::new()
         };
+        // The list goes first. Its responses are cached, so the reading below sends no request that singles out a file.
         let listed = match inquiry.retractions_by_listing(&unasked, self.is_private) {
             Err(failure) if self.vouches_again && failure.is_inconclusive() => unchecked(failure.to_string()),
             listed => listed?.unwrap_or_else(|| unchecked(NO_LIST.into())),
