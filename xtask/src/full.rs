@@ -10,7 +10,7 @@ use crate::{
     steps::Step,
     tasks::{
         DIST, build_program, chaos, install, install_packages, interop, package, package_dir, peers, sim,
-        step, stories, target_dir, tests_of, upgrade, with_binary,
+        step, stories, target_dir, tests_of, tests_with_peers, upgrade, with_binary,
     },
     test_groups::Group,
     tools::{
@@ -23,11 +23,12 @@ use crate::{
 type Part = fn() -> Result<Vec<Step>, String>;
 
 /// The parts in their order. Each installs what it needs.
-const PARTS: [(&str, Part); 20] = [
+const PARTS: [(&str, Part); 21] = [
     ("documentation", || Ok(documentation())),
     ("upgrade", || upgrade(&[])),
     ("crates", || Ok(single_crates())),
     ("properties", || Ok(vec![Step::new("properties", tests_of("quick,sweeps"))])),
+    ("suites", || Ok([peers(), vec![tests_with_peers("long-suites")]].concat())),
     ("interop", slow_interop),
     ("lifecycle", || Ok(lifecycle())),
     ("copy", || Ok(attacks_on_the_copy())),

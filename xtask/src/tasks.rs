@@ -61,7 +61,7 @@ pub(crate) const TASKS: &[Task] = &[
     Task {
         name: "full",
         arguments: "[PART]...",
-        about: "the long checks: documentation, upgrade, crates, properties, interop, lifecycle, copy, machines, release, platforms, browsers, windows, fuzz, stories, lies, histories, sim, scenarios, replicated, chaos",
+        about: "the long checks: documentation, upgrade, crates, properties, suites, interop, lifecycle, copy, machines, release, platforms, browsers, windows, fuzz, stories, lies, histories, sim, scenarios, replicated, chaos",
         run: Run::Steps(full),
     },
     Task {
@@ -73,13 +73,13 @@ pub(crate) const TASKS: &[Task] = &[
     Task {
         name: "test-programs",
         arguments: "GROUPS [NAME] [-- CARGO'S SELECTION]",
-        about: "groups of tests (quick, sweeps, integration, overlays, upgrade, histories), or those in them that begin with NAME",
+        about: "groups of tests (quick, sweeps, integration, long-suites, overlays, upgrade, histories), or those in them that begin with NAME",
         run: Run::Here(test_programs::run),
     },
     Task {
         name: "integration",
         arguments: "[SUITE]",
-        about: "the suites with real processes: all, or the tests whose names begin with SUITE",
+        about: "the suites with real processes: all but the longest tests, or the tests whose names begin with SUITE",
         run: Run::Steps(integration),
     },
     Task {
@@ -189,7 +189,7 @@ pub(crate) fn integration(arguments: &[String]) -> Result<Vec<Step>, String> {
                 step("build the suites", &format!("cargo test {suites} --no-run")),
                 Step::new(
                     format!("integration {name}"),
-                    tests_of(&format!("quick,integration {name} -- {suites}")),
+                    tests_of(&format!("quick,integration,long-suites {name} -- {suites}")),
                 ),
             ])
         }
@@ -207,7 +207,7 @@ pub(crate) fn integration(arguments: &[String]) -> Result<Vec<Step>, String> {
                     ),
                 ),
                 step("build", &format!("cargo test {selection} --no-run")),
-                Step::new("integration", tests_of(&format!("integration {name} -- {selection}"))),
+                Step::new("integration", tests_of(&format!("integration,long-suites {name} -- {selection}"))),
             ])
         }
         [] => Ok(vec![build_tests(), Step::new("integration", tests_of("integration"))]),
@@ -284,18 +284,21 @@ pub(crate) fn packages_beside(builds: Vec<Step>) -> Vec<Step> {
     steps.extend([
         Step::new("browser", with_binary("npm --prefix packages test --workspace page")).without_skipping(),
         Step::new("stories", stories()),
+    ]);
+    // A step on one core waits for the background, and so for the altered receipts. The longest begin first.
+    let short = [
+        with_cases("Python", &format!("{python} -m unittest discover packages/python/tests")),
+        with_cases("JavaScript", "npm --prefix packages test --workspace js"),
+        Step::new("HTTP situations", in_both_packages("http/http")),
         Step::new("several nodes", in_both_packages("stories/nodes")),
         Step::new("old keys", in_both_packages("stories/old-keys")),
-        Step::new("requests", in_both_packages("stories/requests")),
-        Step::new("failed requests", in_both_packages("stories/failures")),
         Step::new("many at once", in_both_packages("stories/many")),
-        Step::new("the audit log's guide", in_both_packages("stories/audit-guide")),
         Step::new("the packages' command", in_both_packages("command/command")),
-        Step::new("HTTP situations", in_both_packages("http/http")),
-        // A step on one core waits for the background, and so for the altered receipts.
-        with_cases("JavaScript", "npm --prefix packages test --workspace js").on_one_core(),
-        with_cases("Python", &format!("{python} -m unittest discover packages/python/tests")),
-    ]);
+        Step::new("failed requests", in_both_packages("stories/failures")),
+        Step::new("requests", in_both_packages("stories/requests")),
+        Step::new("the audit log's guide", in_both_packages("stories/audit-guide")),
+    ];
+    steps.extend(short.map(Step::on_one_core));
     steps
 }
 

@@ -7,8 +7,10 @@ pub(crate) enum Group {
     Quick,
     /// Sweeps over every step or situation, which compute for minutes. They run with their own crate, and in `full`.
     Sweeps,
-    /// Suites with real processes, and further seeds of the slowest quick tests.
+    /// Suites with real processes, and slow tests that can compute while those wait.
     Integration,
+    /// Tests with real processes that take minutes each. They run with their own suite, and in `full`.
+    LongSuites,
     /// Tests that wait minutes for Tor or Reticulum.
     Overlays,
     /// Tests that need the program of an earlier release.
@@ -25,6 +27,8 @@ const ROWS: &[(&str, &str, Group)] = &[
     ("histories", "the_same_seed", Group::Histories),
     ("histories", "drawn_councils", Group::Histories),
     ("histories", "long_gaps", Group::Histories),
+    ("histories", "a_load_", Group::Integration),
+    ("histories", "a_large_council_on_thin_lines", Group::Integration),
     ("disk", "faults::a_fault_while_recovering", Group::Sweeps),
     ("disk", "faults::a_full_disk_breaks", Group::Sweeps),
     ("disk", "faults::a_step_that_fails", Group::Sweeps),
@@ -43,6 +47,14 @@ const ROWS: &[(&str, &str, Group)] = &[
     ("suites", "upgrade::members_of_the_old_program", Group::Upgrade),
     ("suites", "lifecycle::last_release::", Group::Upgrade),
     ("suites", "compat::key_value_store::beside_the_last_release", Group::Upgrade),
+    ("suites", "interop::seaweed::a_clone_loses", Group::LongSuites),
+    ("suites", "interop::seaweed::a_log_with_three", Group::LongSuites),
+    ("suites", "interop::seaweed::disks_lost", Group::LongSuites),
+    ("suites", "lifecycle::generated_lives", Group::LongSuites),
+    ("suites", "lifecycle::thefts::generated_lives", Group::LongSuites),
+    ("suites", "output::machines::nights::generated_machines", Group::LongSuites),
+    ("suites", "output::lost::a_full_device", Group::LongSuites),
+    ("suites", "output::secrets::no_command_repeats", Group::LongSuites),
     ("suites", "", Group::Integration),
     ("examples", "", Group::Integration),
     ("faulty_member", "", Group::Integration),
@@ -57,6 +69,7 @@ impl Group {
             "quick" => Some(Self::Quick),
             "sweeps" => Some(Self::Sweeps),
             "integration" => Some(Self::Integration),
+            "long-suites" => Some(Self::LongSuites),
             "overlays" => Some(Self::Overlays),
             "upgrade" => Some(Self::Upgrade),
             "histories" => Some(Self::Histories),
@@ -81,6 +94,7 @@ impl Group {
         match (self, other) {
             (Self::Sweeps, Self::Quick) => Some("full properties"),
             (Self::Histories, Self::Quick) => Some("full histories"),
+            (Self::LongSuites, Self::Integration) => Some("full suites"),
             (Self::Overlays, Self::Integration) => Some("interop"),
             (Self::Upgrade, Self::Integration) => Some("upgrade"),
             _ => None,

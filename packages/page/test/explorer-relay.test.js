@@ -1,5 +1,5 @@
 // Each view of the explorer, behind a relay that alters, drops, empties, replays or refuses responses, singly and in pairs.
-// By default, a seed picks a few pairs, a way to empty each response, and one of its fields besides those in `MUST_WARN`.
+// By default, a seed picks a few single lies and pairs for each view. It alters few fields besides those in `MUST_WARN`.
 // JURAT_LIES=all tells every single lie, and many more pairs.
 
 import assert from "node:assert/strict";
@@ -23,6 +23,7 @@ import {
 } from "./lies.js";
 
 const SEED = process.env.JURAT_LIES ?? "1";
+const SINGLES = SEED === "all" ? Infinity : 8;
 const PAIRS = 3;
 /** These lies contradict a proof, so saying less is not enough. */
 const MUST_WARN = [
@@ -248,7 +249,10 @@ for (const [name, truth] of Object.entries({
     const allowed = new Set([...honest.claims, ...trueClaims]);
 
     const each = [...asked].map(([kind, path]) => liesFor(kind, path));
-    const singles = each.flatMap(({ hiding, altering }) => [...hiding, ...altering]).map((lie) => [lie]);
+    const possible = each.flatMap(({ hiding, altering }) => [...hiding, ...altering]);
+    const singles = shuffled(possible, `${SEED} ${name}`, (lie) => `${routeOf(lie.path)} ${lie.name}`)
+      .slice(0, SINGLES)
+      .map((lie) => [lie]);
     const pairs = pairsOf(
       each.flatMap(({ hiding }) => hiding),
       SEED,
