@@ -43,9 +43,9 @@ pub(crate) const IPROUTE: Tool =
 
 /// Opens the pages in tests.
 pub(crate) const CHROMIUM: Tool = Tool {
-    name: "chromium",
-    probe: "chromium --version",
-    install: "apt-get install --yes --no-install-recommends chromium",
+    name: "chromium-headless-shell",
+    probe: "chromium-headless-shell --version",
+    install: "apt-get install --yes --no-install-recommends chromium-headless-shell",
 };
 
 /// Opens the pages in a second engine.

@@ -2,7 +2,7 @@
 
 import { statSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
-import { goTo, launch, open } from "../../page/test/browser.js";
+import { goTo, launch, open, WHOLE_BROWSERS } from "../../page/test/browser.js";
 
 /** A page's call takes much longer than the others, so fewer are enough. */
 const REPEATS = 5;
@@ -13,7 +13,7 @@ const EMPTY_PAGE = `<input type="file" onchange="this.files[0].text().then(() =>
 
 export async function startPages(council) {
   const verifyPage = council.page(`--attestor desk.pub --lookup ${council.url}`);
-  const browser = await launch();
+  const browser = await launch(WHOLE_BROWSERS);
   const session = await browser.newBrowserCDPSession();
   const { page } = await open(browser, council.url);
   page.setDefaultTimeout(TIMEOUT_MS);

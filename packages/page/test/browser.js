@@ -5,12 +5,15 @@ import { existsSync } from "node:fs";
 import { chromium } from "playwright-core";
 import { EVIDENCE, isEvidence, retold } from "../../stories/evidence.js";
 
-const PLACES = [process.env.CHROMIUM, "/usr/bin/chromium", "/usr/bin/google-chrome"];
+/** The browsers that people use. */
+export const WHOLE_BROWSERS = ["/usr/bin/chromium", "/usr/bin/google-chrome"];
+/** The same engine, which builds no windows and so opens a page with less work. */
+const SHELL = "/usr/bin/chromium-headless-shell";
 /** Browsers trust plain HTTP from 127.0.0.1, but not from another name for it. */
 const HOSTS = "MAP node.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1";
 
-export async function launch() {
-  const executablePath = PLACES.find((place) => place && existsSync(place));
+export async function launch(places = [SHELL, ...WHOLE_BROWSERS]) {
+  const executablePath = [process.env.CHROMIUM, ...places].find((place) => place && existsSync(place));
   return chromium.launch({ executablePath, args: ["--no-sandbox", `--host-resolver-rules=${HOSTS}`, "--no-proxy-server"] });
 }
 
