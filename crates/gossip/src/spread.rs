@@ -354,6 +354,7 @@ impl<P: Copy + Ord> Spreader<P> {
     }
 
     /// Number of links over which a held message came; 0 for this node's own.
+    #[cfg(feature = "simulator")]
     #[must_use]
     pub(crate) fn hops_of(&self, id: &SpreadId) -> Option<u8> {
         self.bodies.held(id).map(|held| held.hops)
