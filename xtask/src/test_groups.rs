@@ -28,6 +28,7 @@ const ROWS: &[(&str, &str, Group)] = &[
     ("histories", "drawn_councils", Group::Histories),
     ("histories", "long_gaps", Group::Histories),
     ("histories", "a_load_", Group::Integration),
+    ("histories", "a_member_", Group::Integration),
     ("histories", "a_large_council_on_thin_lines", Group::Integration),
     ("disk", "faults::a_fault_while_recovering", Group::Sweeps),
     ("disk", "faults::a_full_disk_breaks", Group::Sweeps),
