@@ -1,5 +1,5 @@
 // Each view of the explorer, behind a relay that alters, drops, empties, replays or refuses responses, singly and in pairs.
-// By default, a seed picks a few single lies and pairs for each view. It alters few fields besides those in `MUST_WARN`.
+// By default, a seed picks a few single lies and a few pairs for each view.
 // JURAT_LIES=all tells every single lie, and many more pairs.
 
 import assert from "node:assert/strict";
